@@ -12,7 +12,7 @@ string(JOIN "|" label_long
   "^ClusterAddress\\.|^ClusterResharding\\.|^SentinelLimits\\.|/Multiplexing\\..*/(sentinel|cluster|quorum)$"
   "/(Overload|Rotation)\\..*/quorum$|^QueueThreads\\.ManyNames|^HungNode\\.ClientEnds"
   "^Doctor(Deployments|Products|Replication|Quorum|Sentinel|UnsafeSettings)\\.|/DoctorDeployment\\.|/DoctorHealthyServer|^Doctor\\.Unresponsive"
-  "^ToolRun\\.KilledToolsCommand|^ToolQuorum\\.RunSurvives|^ToolQuorum\\.LsSkips"
+  "^ToolRun\\.(KilledToolsCommand|IdleTool)|^ToolQuorum\\.RunSurvives|^ToolQuorum\\.LsSkips"
   "^ManyReaders\\.|^ToolSizes\\.ShowNames|/KilledTool\\..*/(nested_run|orphan)"
   "^ToolRunLost\\.LeaseFoundGoneDuringGraceKillsCommandImmediately")
 

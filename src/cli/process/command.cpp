@@ -10,6 +10,7 @@
 #include <cerrno>
 #include <csignal>
 #include <cstdlib>
+#include <ranges>
 #include <string_view>
 #include <system_error>
 #include <utility>
@@ -96,6 +97,8 @@ class Preparation {
 // The exit statuses that a shell gives if it cannot start a command.
 constexpr int status_not_executable = 126;
 constexpr int status_not_found = 127;
+constexpr int status_of_timeout = 124;  // timeout(1) exits with this when it has ended its command
+constexpr pid_t unknown_parent = -1;
 
 Failure not_run(const std::string& name, int error) {
   const bool absent = error == ENOENT || error == ENOTDIR;
@@ -171,7 +174,7 @@ void Command::reap() {
     if (::waitid(P_ALL, 0, &info, WEXITED | WSTOPPED | WNOHANG) != 0 || info.si_pid == 0) break;
     // A session whose leader was killed has not detached itself. When su gets SIGTERM, it kills that leader, but leaves
     // it to us only two seconds later, and the rest of the session looks like a daemon meanwhile.
-    if (info.si_code == CLD_KILLED) detached_.erase(info.si_pid);
+    if (info.si_code == CLD_KILLED && seen_.contains(info.si_pid)) seen_[info.si_pid] = unknown_parent;
     if (witness_ && info.si_pid == witness_->id() && info.si_code != CLD_STOPPED) witness_.reset();
     if (info.si_pid != leader_) continue;  // other children only need to be reaped
     if (info.si_code == CLD_STOPPED) {
@@ -200,49 +203,67 @@ void Command::claim_sessions() {
   for (const pid_t group : descendants_.claim_sessions()) watchdog_.watch_over(group);
 }
 
-void Command::note_daemons() {
-  std::set<pid_t> detached = descendants_.detached_sessions();
-  // This comes before the list is replaced, because the command may have been interrupted or ended during the search.
+void Command::note_sessions() {
+  SessionParents sessions = descendants_.other_sessions();
+  // This comes before the list is changed, because the command may have been interrupted or ended during the search.
   reap();
-  if (!status_) detached_ = std::move(detached);
+  if (status_) return;
+  // Most looks only add sessions, since a script may clean up for a moment after `timeout` has orphaned its work.
+  if (++looks_ % 4 == 0) seen_.clear();
+  seen_.merge(sessions);
+}
+
+// Notes the sessions in which the command is working. An orphan may just have lost its parent to the interruption, so
+// the last look decides whether it is a daemon. If it is newer than that look, it gets the parent `if_unseen`.
+void Command::note_work(pid_t if_unseen) {
+  for (auto [session, parent] : descendants_.other_sessions()) {
+    if (parent == no_parent) parent = seen_.contains(session) ? seen_.at(session) : if_unseen;
+    if (parent != no_parent) work_.try_emplace(session, parent);
+  }
 }
 
 // Notes the command's work at the moment of an interruption, so that a daemon which it starts later is spared, such as
 // a service that a trap restarts.
 void Command::check_witness() {
   const int signal = witness_ ? witness_->interruption() : 0;
+  const bool is_own = signal == SIGTERM && witness_->was_sent_by_leader();
   if (signal != 0 || status_) witness_.reset();
   if (signal == 0) return;
   interrupted_by_ = signal;
+  if (!is_own) is_cut_short_ = true;
   // An interactive program goes on after Ctrl-C. But whoever has sent SIGTERM may wait until the group is empty.
   if (!status_ && signal != SIGTERM) witness_.emplace(inherited_, leader_);
-  interrupted_.merge(descendants_.sessions_of_work(detached_));
+  // A script that cleans up with `kill 0` may have started a daemon in the line before.
+  note_work(is_own ? no_parent : unknown_parent);
 }
 
 // Returns the signal that seems to have ended the leader or its work, or 0. Shells report that as 128 plus its number.
 // Only the usual ones count, since programs use the other codes for themselves, as git does with 129.
 int Command::ending_signal() const {
-  constexpr int status_of_timeout = 124;
-  if (killed_by_ != 0) return killed_by_;
-  if (status_ == status_of_timeout) return SIGTERM;
   for (const int signal : {SIGINT, SIGQUIT, SIGKILL, SIGTERM}) {
     if (status_ == 128 + signal) return signal;
   }
-  return 0;
+  return killed_by_;
 }
 
 std::vector<Process> Command::end_interrupted_work() {
-  const int signal = ending_signal();
-  if (signal != 0 && signal != interrupted_by_) interrupted_.merge(descendants_.sessions_of_work(detached_));
-  // A script that succeeds may have cleaned up with `kill 0`, from which setsid was meant to protect its helper.
-  if (interrupted_.empty() || (status_ == 0 && interrupted_by_ == SIGTERM)) return {};
+  const bool has_new_signal = ending_signal() != 0 && ending_signal() != interrupted_by_;
+  if (has_new_signal) is_cut_short_ = true;
+  if (has_new_signal || status_ == status_of_timeout) note_work(unknown_parent);
+  std::erase_if(work_, [this](const auto& entry) {
+    const auto [session, parent] = entry;
+    const bool may_be_service = status_ == 0 || (!is_cut_short_ && parent == leader_);
+    // A session that has lost its leader is no service, but what remains of the work when su has killed its shell.
+    return may_be_service && read_process(session).transform(&Process::leads_session) == true;
+  });
+  if (work_.empty()) return {};
+  for (const pid_t session : std::views::keys(work_)) descendants_.claim(session);
   over_ = false;
-  descendants_.claim(interrupted_);
   claim_sessions();  // tells the watchdog of them, and finds the sessions that hang on them
-  std::vector<Process> work = leftovers();
-  std::erase_if(work, [](const Process& process) { return process.session == ::getsid(0); });
-  descendants_.signal_claimed(SIGTERM);
-  descendants_.signal_claimed(SIGCONT);  // a stopped process could not act on SIGTERM
+  const auto is_work = [](const Process& process) { return process.session != ::getsid(0); };
+  auto work = leftovers() | std::views::filter(is_work) | std::ranges::to<std::vector>();
+  descendants_.signal(SIGTERM, is_work);
+  descendants_.signal(SIGCONT, is_work);  // a stopped process could not act on SIGTERM
   reap();
   return work;
 }
@@ -265,7 +286,8 @@ void Command::signal_group(int signal) const {
 }
 
 void Command::signal_others(int signal) const {
-  if (!over_) descendants_.signal(signal, group_over_ ? 0 : leader_);
+  const auto is_other = [this](const Process& it) { return group_over_ || (it.group != leader_ && it.id != leader_); };
+  if (!over_) descendants_.signal(signal, is_other);
 }
 
 void Command::signal_all(int signal) const {

@@ -4,7 +4,6 @@
 #include <sys/types.h>
 
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -53,8 +52,8 @@ class Command {
   /// From now on, the sessions that still hang on the command, as that of `su -c` does, are part of it: they get its
   /// signals, and it is not over() before they are. Call this before a signal that is meant to end the command.
   void claim_sessions();
-  /// Notes which sessions have detached themselves from the command. Call it regularly while the leader runs.
-  void note_daemons();
+  /// Notes which sessions hang on the command, and which have detached. Call it regularly while the leader runs.
+  void note_sessions();
   /// Call this once the leader has ended. If the command was interrupted, it claims the other sessions in which that
   /// was working, and sends them SIGTERM. Returns the processes there that were left behind.
   std::vector<Process> end_interrupted_work();
@@ -72,6 +71,7 @@ class Command {
   void signal_all(int) const;
 
  private:
+  void note_work(pid_t if_unseen);
   void check_witness();
   int ending_signal() const;
 
@@ -81,10 +81,12 @@ class Command {
   Descendants descendants_;
   pid_t leader_{-1};
   std::optional<Witness> witness_;
-  int interrupted_by_{0};        // the last signal that the witness has seen
-  std::set<pid_t> interrupted_;  // the sessions in which the command was working when it was interrupted
-  std::set<pid_t> detached_;     // the sessions that did not hang on the command when note_daemons() last looked
-  int failure_{-1};              // a pipe through which the child sends errno if it cannot run the command
+  int interrupted_by_{0};     // the last signal that the witness has seen
+  bool is_cut_short_{false};  // whether a signal has come that the leader has not sent itself
+  SessionParents work_;       // the sessions in which the command was working when it was interrupted
+  SessionParents seen_;       // the sessions that note_sessions() has found
+  unsigned looks_{0};
+  int failure_{-1};  // a pipe through which the child sends errno if it cannot run the command
   int start_error_{0};
   std::optional<int> status_;
   bool group_over_{false}, over_{false};

@@ -7,9 +7,9 @@
 
 #include <algorithm>
 #include <csignal>
-#include <map>
+#include <fstream>
 #include <optional>
-#include <string>
+#include <ranges>
 
 #include "cli/base/output.hpp"
 
@@ -34,31 +34,45 @@ std::vector<Process> find_processes(Filter is_wanted) {
   return out;
 }
 
+// Does the same for our descendants, and skips those below a process that is not selected. Its cost does not depend on
+// the machine's other processes. But the kernel's list of children can omit one whose sibling is just being reaped, so
+// signals rely on find_processes(). So does this function if the kernel has no such lists.
+template <class Filter>
+std::vector<Process> find_descendants(Filter is_wanted) {
+  if (::access(fmt::format("/proc/self/task/{}/children", ::getpid()).c_str(), R_OK) != 0)
+    return find_processes(is_wanted);
+  std::map<pid_t, Process> found;
+  // We come twice, because a process whose parent ends during the search becomes our child.
+  for (std::vector parents(2, ::getpid()); !parents.empty();) {
+    ProcessIds threads(Process{.id = parents.back()});
+    parents.pop_back();
+    while (const pid_t thread = threads.next()) {
+      std::ifstream children(fmt::format("/proc/{0}/task/{0}/children", thread));
+      for (pid_t id = 0; children >> id;) {
+        if (found.contains(id) || !is_wanted(id)) continue;
+        if (const auto process = read_process(id)) found.emplace(id, *process);
+        parents.push_back(id);
+      }
+    }
+  }
+  return found | std::views::values | std::ranges::to<std::vector>();
+}
+
 // Refers to a process by a pidfd, so that a signal cannot reach another process that reuses its ID. Needs Linux 5.3.
 class ProcessHandle {
  public:
-  explicit ProcessHandle([[maybe_unused]] pid_t id) {
-#ifdef SYS_pidfd_open
-    descriptor_ = static_cast<int>(::syscall(SYS_pidfd_open, id, 0));
-#endif
-  }
+  explicit ProcessHandle(pid_t id) : descriptor_(static_cast<int>(::syscall(SYS_pidfd_open, id, 0))) {}
   ~ProcessHandle() {
     if (descriptor_ >= 0) ::close(descriptor_);
   }
   ProcessHandle(const ProcessHandle&) = delete;
   ProcessHandle& operator=(const ProcessHandle&) = delete;
 
-  bool signal([[maybe_unused]] int signal) const {
-#ifdef SYS_pidfd_open
-    return descriptor_ >= 0 && ::syscall(SYS_pidfd_send_signal, descriptor_, signal, nullptr, 0) == 0;
-#else
-    return false;
-#endif
-  }
+  bool signal(int signal) const { return ::syscall(SYS_pidfd_send_signal, descriptor_, signal, nullptr, 0) == 0; }
   bool exists() const { return signal(0); }
 
  private:
-  int descriptor_{-1};
+  const int descriptor_;
 };
 
 }  // namespace
@@ -73,10 +87,6 @@ Descendants::Descendants()
 
 bool Descendants::is_in_sessions(pid_t id) const { return sessions_.contains(::getsid(id)); }
 
-std::vector<Process> Descendants::find_in_sessions() const {
-  return find_processes([this](pid_t id) { return is_in_sessions(id); });
-}
-
 bool Descendants::counts(const Process& process) const {
   return std::ranges::none_of(
       earlier_, [&](const Process& earlier) { return earlier.id == process.id || earlier.group == process.group; });
@@ -89,83 +99,62 @@ bool Descendants::any() const {
 }
 
 std::vector<Process> Descendants::children() const {
-  std::vector<Process> out = find_in_sessions();
+  std::vector<Process> out = find_descendants([this](pid_t id) { return is_in_sessions(id); });
   std::erase_if(out, [&](const Process& process) { return process.parent != ::getpid() || !counts(process); });
   return out;
 }
 
-std::set<pid_t> Descendants::claim_sessions() { return add_attached(sessions_); }
-
-std::set<pid_t> Descendants::detached_sessions() const {
-  // All sessions are listed first, so that one which begins during the search is not taken for a detached one.
-  std::set<pid_t> detached;
-  ProcessIds ids;
-  while (const pid_t id = ids.next()) detached.insert(::getsid(id));
-  std::set<pid_t> attached = sessions_;
-  add_attached(attached);
-  for (const pid_t session : attached) detached.erase(session);
-  return detached;
-}
-
-std::set<pid_t> Descendants::sessions_of_work(const std::set<pid_t>& detached) const {
-  // A session that loses its parent between these two steps is found by the second.
-  std::set<pid_t> sessions = sessions_;
-  add_attached(sessions);
-  for (const Process& orphan : find_processes(is_running_child)) {
-    if (counts(orphan) && !detached.contains(orphan.session)) sessions.insert(orphan.session);
-  }
-  sessions.erase(::getsid(0));
-  return sessions;
-}
-
-// Adds the sessions whose leaders are children of the descendants in `sessions`. Returns the descendants' process
-// groups outside our own session.
-std::set<pid_t> Descendants::add_attached(std::set<pid_t>& sessions) const {
-  const auto may_be_attached = [&sessions](pid_t id) {
-    const pid_t session = ::getsid(id);
-    return session == id || sessions.contains(session);
-  };
+std::set<pid_t> Descendants::claim_sessions() {
+  const auto may_be_attached = [this](pid_t id) { return ::getsid(id) == id || is_in_sessions(id); };
   std::set<pid_t> groups;
   // The members of a new session are read only in the next pass, and may have started sessions of their own.
-  for (std::size_t known = 0; known != sessions.size();) {
-    known = sessions.size();
-    std::multimap<pid_t, Process> by_parent;
-    for (const Process& process : find_processes(may_be_attached)) by_parent.emplace(process.parent, process);
-    for (std::vector<Process> parents{{.id = ::getpid()}}; !parents.empty();) {
-      const Process parent = parents.back();
-      const bool adopts_daemons = parent.id == ::getpid() || parent.is_tool();
-      parents.pop_back();
-      while (const auto child = by_parent.extract(parent.id)) {
-        const Process& process = child.mapped();
-        if (!counts(process)) continue;
-        if (process.leads_session() && !adopts_daemons) sessions.insert(process.session);
-        if (!sessions.contains(process.session)) continue;
-        if (process.session != ::getsid(0)) groups.insert(process.group);
-        parents.push_back(process);
-      }
+  for (std::size_t known = 0; known != sessions_.size();) {
+    known = sessions_.size();
+    for (const Process& process : add_attached(find_processes(may_be_attached), sessions_)) {
+      if (process.session != ::getsid(0)) groups.insert(process.group);
     }
   }
   return groups;
 }
 
+SessionParents Descendants::other_sessions() const {
+  const std::vector<Process> all = find_descendants([](pid_t) { return true; });
+  std::set<pid_t> attached = sessions_;
+  SessionParents out;
+  for (const Process& process : add_attached(all, attached)) out.try_emplace(process.session, process.parent);
+  for (const Process& process : all) out.try_emplace(process.session, no_parent);
+  out.erase(::getsid(0));
+  return out;
+}
+
+// Adds the sessions whose leaders are children of the descendants in `sessions`. Returns the descendants in all of
+// these sessions, parents first.
+std::vector<Process> Descendants::add_attached(const std::vector<Process>& all, std::set<pid_t>& sessions) const {
+  std::multimap<pid_t, Process> by_parent;
+  for (const Process& process : all) by_parent.emplace(process.parent, process);
+  std::vector<Process> out{{.id = ::getpid()}};
+  for (std::size_t i = 0; i < out.size(); ++i) {
+    const bool adopts_daemons = i == 0 || out[i].is_tool();
+    while (const auto child = by_parent.extract(out[i].id)) {
+      const Process& process = child.mapped();
+      if (!counts(process)) continue;
+      if (process.leads_session() && !adopts_daemons) sessions.insert(process.session);
+      if (sessions.contains(process.session)) out.push_back(process);
+    }
+  }
+  return {out.begin() + 1, out.end()};
+}
+
 void Descendants::give_up_sessions() { sessions_ = {::getsid(0)}; }
 
-void Descendants::signal(int number, pid_t group) const {
-  signal_if(number, [group](const Process& process) { return process.group != group && process.id != group; });
-}
-
-void Descendants::signal_claimed(int number) const {
-  signal_if(number, [](const Process& process) { return process.session != ::getsid(0); });
-}
-
-void Descendants::signal_if(int number, const std::function<bool(const Process&)>& is_wanted) const {
+void Descendants::signal(int number, const std::function<bool(const Process&)>& is_wanted) const {
   std::vector<pid_t> done;
   // The tool is a subreaper: when a descendant ends, the kernel makes the tool the parent of its children. If that
   // happens during the search, those children may be missed, so the search is then repeated.
   bool changed = true;
   for (int look = 0; changed && look < 10; ++look) {
     changed = false;
-    const auto all = find_in_sessions();
+    const auto all = find_processes([this](pid_t id) { return is_in_sessions(id); });
     const auto signal_children = [&](const auto& again, pid_t parent, const ProcessHandle& held_parent) -> void {
       for (const Process& process : all) {
         if (process.parent != parent || !counts(process)) continue;

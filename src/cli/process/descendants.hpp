@@ -5,6 +5,7 @@
 #include <sys/types.h>
 
 #include <functional>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -15,6 +16,10 @@ namespace redlease::cli {
 
 /// Returns a text such as "backup (pid 4711)", which is safe to show on a terminal.
 std::string name_and_id(const Process&);
+
+/// Maps each session to the parent of its leader, or to `no_parent` if it no longer hangs on the command.
+using SessionParents = std::map<pid_t, pid_t>;
+inline constexpr pid_t no_parent = 0;
 
 /// The descendants of this process that were started after this object was created, and are in its session or in one
 /// that it has claimed.
@@ -36,25 +41,17 @@ class Descendants {
   /// may end their parents, because an orphan in another session cannot be told from a daemon. Returns the process
   /// groups of all added sessions.
   std::set<pid_t> claim_sessions();
-  /// Returns all sessions of the machine that claim_sessions() would leave alone now, and so those of all daemons.
-  std::set<pid_t> detached_sessions() const;
-  /// Returns the other sessions that hang on the descendants, and those of the orphans that are not in `detached`. The
-  /// parents of these may just have died of an interruption.
-  std::set<pid_t> sessions_of_work(const std::set<pid_t>& detached) const;
-  void claim(const std::set<pid_t>& sessions) { sessions_.insert_range(sessions); }
+  /// Returns the sessions of all processes that descend from this one, daemons included, except our own session.
+  SessionParents other_sessions() const;
+  void claim(pid_t session) { sessions_.insert(session); }
   void give_up_sessions();
-  /// Signals all descendants except the members of `group` and that group's leader, even if the leader has left it. The
-  /// signal never reaches an unrelated process, even if a process ID is reused.
-  void signal(int, pid_t group) const;
-  /// Signals only the descendants in the added sessions, with the same guarantee.
-  void signal_claimed(int) const;
+  /// Signals the selected descendants. The signal never reaches an unrelated process, even if a process ID is reused.
+  void signal(int, const std::function<bool(const Process&)>& is_wanted) const;
 
  private:
-  std::set<pid_t> add_attached(std::set<pid_t>& sessions) const;
-  void signal_if(int, const std::function<bool(const Process&)>& is_wanted) const;
+  std::vector<Process> add_attached(const std::vector<Process>& all, std::set<pid_t>& sessions) const;
   bool counts(const Process&) const;
   bool is_in_sessions(pid_t id) const;
-  std::vector<Process> find_in_sessions() const;
 
   std::set<pid_t> sessions_;            // our own session, and those that we have claimed
   const std::vector<Process> earlier_;  // our children and the session's processes when this object was created

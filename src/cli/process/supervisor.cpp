@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <chrono>
 #include <csignal>
+#include <ctime>
 #include <future>
 #include <system_error>
 #include <thread>
@@ -29,8 +30,8 @@ constexpr Millis pause_threshold = 100ms;
 constexpr Millis leftover_delay = 2'000ms;
 // How long a search of /proc may take on a machine with many processes.
 constexpr Millis longest_search = 100ms;
-// The pause after a search for daemons is at least this many times as long as that search.
-constexpr int pause_per_search_time = 20;
+// The pause after a look for daemons is at least this many times the processor time that the look has taken.
+constexpr int pause_per_search_time = 100;
 // Messages are cut to this many bytes. Once poll() has reported a pipe as writable, that much can be written to it
 // without blocking.
 constexpr std::size_t longest_note = 4'000;
@@ -333,14 +334,14 @@ void Supervisor::resume() {
 // daemons. So we must know the daemons beforehand, but the kernel does not tell us when we adopt one. Most are started
 // early, so the looks are frequent at first.
 void Supervisor::look_for_daemons() {
-  const Deadline begun = LeaseClock::now();
-  if (leader_ended_ || begun < look_for_daemons_at_) return;
+  if (leader_ended_ || LeaseClock::now() < look_for_daemons_at_) return;
+  const std::clock_t begun = std::clock();
   // A search takes time, so none begins just before the command may have to be killed.
-  if (until(kill_time()) > longest_search) command_.note_daemons();
-  daemon_interval_ = std::min(daemon_interval_ + daemon_interval_ / 4, 1'000ms);
-  // On a machine with thousands of processes, the searches would otherwise keep a core busy.
-  const Millis took = std::min(std::chrono::floor<Millis>(LeaseClock::now() - begun), longest_search);
-  look_for_daemons_at_ = deadline_in(std::max(daemon_interval_, pause_per_search_time * took));
+  if (until(kill_time()) > longest_search) command_.note_sessions();
+  daemon_interval_ = std::min(daemon_interval_ + daemon_interval_ / 4, 250ms);
+  // If the command has thousands of processes or threads, the searches would otherwise keep a core busy.
+  const Millis pause((std::clock() - begun) * pause_per_search_time / (CLOCKS_PER_SEC / 1'000));
+  look_for_daemons_at_ = deadline_in(std::max(daemon_interval_, pause));
 }
 
 void Supervisor::leader_ended() {

@@ -4,13 +4,16 @@
 #include <poll.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <array>
 #include <csignal>
 #include <cstdint>
 #include <fstream>
+#include <span>
 #include <string>
+#include <utility>
 
 #include "cli/process/helper_process.hpp"
 
@@ -19,13 +22,14 @@ namespace {
 
 constexpr std::array interruptions{SIGINT, SIGQUIT, SIGTERM};
 
-// Blocks until one of those signals arrives. It does not read the signal, so that the tool still finds it pending.
-void wait_for_interruption() noexcept {
+// Returns a descriptor for the signals, once one of them is pending.
+int wait_for(std::span<const int> wanted) noexcept {
   sigset_t signals;
   sigemptyset(&signals);
-  for (const int signal : interruptions) sigaddset(&signals, signal);
-  pollfd pending{::signalfd(-1, &signals, 0), POLLIN, 0};
-  ::poll(&pending, 1, -1);
+  for (const int signal : wanted) sigaddset(&signals, signal);
+  pollfd pending{::signalfd(-1, &signals, SFD_NONBLOCK), POLLIN, 0};
+  if (pending.fd >= 0) ::poll(&pending, 1, -1);
+  return pending.fd;
 }
 
 }  // namespace
@@ -39,12 +43,13 @@ Witness::Witness(const Inherited& inherited, pid_t group) {
     close_from(0);
     inherited.rename("lease-witness");
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-    while (::getppid() == tool) {
-      wait_for_interruption();
-      ::kill(tool, SIGCHLD);
-      ::pause();
-    }
-    ::_exit(0);
+    if (::getppid() != tool) ::_exit(0);
+    const int pending = wait_for(interruptions);
+    ::kill(tool, SIGCHLD);
+    // Only reading the signal shows its sender. But the tool must first find it pending, and then asks with SIGRTMAX.
+    wait_for(std::array{SIGRTMAX});
+    signalfd_siginfo signal{};
+    ::_exit(::read(pending, &signal, sizeof signal) > 0 && std::cmp_equal(signal.ssi_pid, group) ? 1 : 0);
   }
   if (process_ > 0) ::setpgid(process_, group);
 }
@@ -57,16 +62,22 @@ Witness::~Witness() {
 // as the signal's effects can be seen, which would not be so if the witness had to run and report it.
 int Witness::interruption() const {
   std::ifstream status(fmt::format("/proc/{}/status", process_));
+  std::uint64_t pending = 0;
   for (std::string word; status >> word;) {
-    if (word != "ShdPnd:") continue;
-    std::uint64_t pending = 0;
-    status >> std::hex >> pending;
-    for (const int signal : interruptions) {
-      if (((pending >> (signal - 1)) & 1) != 0) return signal;
-    }
-    break;
+    if (word == "ShdPnd:") status >> std::hex >> pending;
+  }
+  for (const int signal : interruptions) {
+    if (((pending >> (signal - 1)) & 1) != 0) return signal;
   }
   return 0;
+}
+
+bool Witness::was_sent_by_leader() const {
+  ::kill(process_, SIGCONT);
+  ::kill(process_, SIGRTMAX);
+  siginfo_t answer{};
+  ::waitid(P_PID, static_cast<id_t>(process_), &answer, WEXITED | WSTOPPED | WNOWAIT);
+  return answer.si_code == CLD_EXITED && answer.si_status == 1;
 }
 
 }  // namespace redlease::cli

@@ -23,6 +23,8 @@ class Witness {
   /// Returns SIGINT, SIGQUIT or SIGTERM if the group has got that signal, and else 0. SIGHUP does not count, since it
   /// often asks for a reload.
   int interruption() const;
+  /// Whether the group's leader has sent that signal, as with `kill 0`. This ends the witness.
+  bool was_sent_by_leader() const;
 
  private:
   pid_t process_{-1};

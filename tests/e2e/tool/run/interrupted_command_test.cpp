@@ -36,6 +36,21 @@ class InterruptedCommand : public ToolRun {
   bool is_released() {
     return eventually([&] { return !raw_.exists("nightly"); }, 20s);
   }
+  // Expects that the daemon outlives a script that starts it. There, $moment is the time that the tool may need to see
+  // it.
+  void expect_daemon_to_survive(const std::string& start, const std::string& rest, int status) {
+    expect_on_time(200ms, [&](Millis moment) -> std::string {
+      ::unlink(path_of("daemon_pid").c_str());
+      const std::string text = fmt::format("moment={}; {}\nuntil test -s $D/daemon_pid; do sleep 0.01; done; {}",
+                                           std::chrono::duration<double>(moment).count(), start, rest);
+      Tool tool(run_arguments({}, {"sh", "-c", text}), with_server({}));
+      const pid_t daemon = pid_in("daemon_pid");
+      EXPECT_EQ(tool.wait(2min).exit, status);
+      if (daemon == 0 || dead(daemon)) return "the daemon was ended: " + text;
+      ::kill(daemon, SIGKILL);
+      return "";
+    });
+  }
 };
 
 TEST_F(InterruptedCommand, CtrlCEndsWorkInAnotherSession) {
@@ -116,15 +131,62 @@ TEST_F(InterruptedCommand, CommandThatEndsByItselfLeavesItsDaemonRunning) {
   }
 }
 
+// Like su, the trap kills only the leader of the other session.
 TEST_F(InterruptedCommand, WorkEndsAlsoIfTheCommandSucceedsAfterCtrlC) {
-  JobShell shell(job({"sh", "-c", "trap 'exit 0' INT; echo $$ > $D/first; setsid sh $D/work & wait"}),
-                 JobShell::Start::foreground);
+  const std::string text =
+      "trap 'kill $!; wait $!; exit 0' INT; echo $$ > $D/first; setsid sh -c 'sh $D/work; true' & wait";
+  JobShell shell(job({"sh", "-c", text}), JobShell::Start::foreground);
   const pid_t work = pid_in("pid");
   ASSERT_GT(work, 0) << shell.output();
   EXPECT_TRUE(is_witnessed(pid_in("first")));
   shell.type("\x03");
   EXPECT_TRUE(is_released());
   EXPECT_TRUE(is_gone(work));
+}
+
+TEST_F(InterruptedCommand, ServiceOutlivesAScriptThatSucceedsAfterCtrlC) {
+  JobShell shell(job({"sh", "-c", "trap 'exit 0' INT; echo $$ > $D/first; setsid sh $D/daemon & wait"}),
+                 JobShell::Start::foreground);
+  const pid_t daemon = pid_in("daemon_pid");
+  ASSERT_GT(daemon, 0) << shell.output();
+  EXPECT_TRUE(is_witnessed(pid_in("first")));
+  shell.type("\x03");
+  EXPECT_TRUE(is_released());
+  ASSERT_FALSE(dead(daemon));
+  ::kill(daemon, SIGKILL);
+}
+
+TEST_F(InterruptedCommand, ServiceOutlivesAScriptWhoseHealthCheckTimesOut) {
+  expect_daemon_to_survive("setsid sh $D/daemon &", "timeout $moment sleep 600; exit $?", 124);
+}
+
+TEST_F(InterruptedCommand, ServiceOutlivesAScriptThatEndsWithKill0) {
+  for (const char* start : {"setsid sh $D/daemon &", "setsid -f sh $D/daemon"})
+    expect_daemon_to_survive(start, "trap 'kill 0' EXIT", 128 + SIGTERM);
+}
+
+TEST_F(InterruptedCommand, WorkEndsIfAnotherProcessSendsSigtermToTheGroup) {
+  REDLEASE_RUNNING(tool, {}, "echo $$ > $D/first; setsid sh $D/work & wait");
+  EXPECT_TRUE(is_witnessed(pid_in("first")));
+  ::kill(-pid_in("first"), SIGTERM);
+  EXPECT_EQ(tool.wait().exit, 128 + SIGTERM);
+  EXPECT_TRUE(is_gone(child));
+}
+
+// Like su, the work's parent is still there when the script has died of its own signal.
+TEST_F(InterruptedCommand, WorkThatHangsOnAnotherProcessEndsWithKill0) {
+  std::ofstream(path_of("parent")) << "trap : TERM; setsid sh $D/work & wait; wait\n";
+  REDLEASE_RUNNING(tool, {}, "sh $D/parent & until test -s $D/pid; do sleep 0.01; done; kill 0");
+  EXPECT_EQ(tool.wait().exit, 128 + SIGTERM);
+  EXPECT_TRUE(is_gone(child));
+}
+
+// Here timeout is the first process. It has started the session itself, signals its own group, and exits with 124.
+TEST_F(InterruptedCommand, WorkEndsIfTimeoutEndsItsSessionsLeader) {
+  REDLEASE_RUNNING(tool, {}, "echo $$ > $D/first; exec timeout 60 setsid sh -c 'sh $D/work; true'");
+  ::kill(pid_in("first"), SIGALRM);
+  EXPECT_EQ(tool.wait().exit, 124);
+  EXPECT_TRUE(is_gone(child));
 }
 
 TEST_F(InterruptedCommand, WorkEndsIfTimeoutEndsItsParent) {
