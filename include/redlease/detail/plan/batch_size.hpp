@@ -26,8 +26,11 @@ class BatchSize {
     }
     // No round is quick at a distant server, but smaller batches would not help there.
     const LeaseClock::duration allowed = std::max<LeaseClock::duration>(quick_round, 2 * fastest_);
-    if (sent < size_ && elapsed <= allowed) return;  // The last few requests say nothing about a full batch.
     const auto fitting = static_cast<std::size_t>(allowed * static_cast<LeaseClock::rep>(sent) / elapsed);
+    // Round trips vary widely over Wi-Fi or a VPN, so only a round that may have stalled the server shrinks the batch.
+    const bool is_harmless = elapsed <= std::max<LeaseClock::duration>(allowed, fastest_ + slow_round);
+    if (is_harmless && (fitting < size_ || sent < size_))
+      return;  // The last few requests say little about a full batch.
     size_ = std::clamp<std::size_t>(fitting, 1, std::min(max_growth * size_, max_size));
   }
   // Records that the Client has refused a request, because the server would not have answered it in time.
@@ -35,7 +38,7 @@ class BatchSize {
 
  private:
   static constexpr std::size_t max_growth = 4, max_size = 512;
-  static constexpr Millis quick_round{50}, slow_round{250};
+  static constexpr Millis quick_round{100}, slow_round{250};
 
   std::size_t size_{8};
   LeaseClock::duration fastest_{LeaseClock::duration::max()};
