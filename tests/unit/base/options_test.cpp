@@ -158,12 +158,15 @@ TEST(ClientOptions, PrefixLeavesRoomForAName) {
 }
 
 TEST(ClientOptions, PrefixHasNothingThatAnEnvFileAdds) {
-  for (const char* prefix : {"\"billing:\"", "'billing:'", "billing:\r", "billing:\n", "billing: ", " billing:",
-                             "\xef\xbb\xbf:", "billing:   # for billing", "billing:\t#1", "# none"}) {
+  for (const char* prefix : {"\"billing:\"", "'billing:'", "billing:\r", "billing:\n",
+                             "billing: ", " billing:", "\xef\xbb\xbf:", "billing:   # for billing", "billing:\t#1",
+                             "# none", "billing:# for billing", "billing:# was old:", "billing:#for billing.",
+                             "billing:#billing", "billing#for billing", "#none"}) {
     EXPECT_TRUE(validate(ClientOptions{.key_prefix = prefix}).value_or("").starts_with("key_prefix must not"))
         << prefix;
   }
-  for (const char* prefix : {"night ly:", "it's:", "\"a\":", "#1:", "shop#1:", "{billing}:", "\xff\x01:"})
+  for (const char* prefix : {"night ly:", "it's:", "\"a\":", "#1:", "shop#1:", "shop#1", "shop#", "shop#1#",
+                             "chat:#general:", "shop#1 jobs:", "{billing}:", "\xff\x01:"})
     EXPECT_EQ(validate(ClientOptions{.key_prefix = prefix}), valid) << prefix;
 }
 

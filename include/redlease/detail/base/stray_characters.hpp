@@ -1,6 +1,7 @@
 #pragma once
 // Recognizes what editors and files of environment variables add to a value without showing it. The library and the
 // tool use this on any thread, to name the cause of an error. They never remove such characters, which may be meant.
+#include <cstddef>
 #include <optional>
 #include <string_view>
 
@@ -27,10 +28,25 @@ constexpr std::optional<std::string_view> stray_characters_in(std::string_view v
   return std::nullopt;
 }
 
-// The same for a prefix of keys, which must not have a comment either. In a name, as in "order #5", that is usual text.
+// Whether a prefix of keys seems to end in a comment. Docker keeps the white space before the "#", but systemd drops it
+// after a quoted or empty value. What is left differs from a prefix such as "app#1:" or "app#1" in that white space
+// follows the "#", or in that the text goes on after the prefix's separator and does not end with another.
+constexpr bool has_comment(std::string_view prefix) noexcept {
+  const auto is_alphanumeric = [](char c) {
+    return (c >= '0' && c <= '9') || (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') || (c & 0x80) != 0;
+  };
+  if (prefix.contains(" #") || prefix.contains("\t#") || prefix.contains("# ") || prefix.contains("#\t")) return true;
+  const std::size_t mark = prefix.find('#');
+  if (mark == prefix.npos) return false;
+  const bool has_words = prefix.find_first_of(" \t", mark) != prefix.npos;
+  if (has_words) return !prefix.ends_with(':');
+  return is_alphanumeric(prefix.back()) && (mark == 0 || !is_alphanumeric(prefix[mark - 1]));
+}
+
+// Like stray_characters_in(), for a prefix, which must not have a comment either. In a name, as in "order #5", that is
+// usual text.
 constexpr std::optional<std::string_view> stray_characters_in_prefix(std::string_view prefix) noexcept {
-  // systemd removes the white space after "=", so the comment on an empty value comes first.
-  if (prefix.contains(" #") || prefix.contains("\t#") || prefix.starts_with("# "))
+  if (has_comment(prefix))
     return "contains a comment, which the env files of Docker and systemd keep as part of the value";
   return stray_characters_in(prefix);
 }

@@ -59,6 +59,8 @@ TEST_F(SavedInput, PrefixWithACommentIsRefusedButNotSuchAName) {
   const std::string commented = "billing:   # for billing";
   for (const Words& words : {Words{"acquire", "job"}, Words{"ls"}, Words{"doctor"}})
     expect_refused(tool(words, {{"REDLEASE_PREFIX", commented}}), 64, "contains a comment");
+  // This is what systemd makes of REDLEASE_PREFIX="billing:" # for billing.
+  expect_refused(tool({"acquire", "job"}, {{"REDLEASE_PREFIX", "billing:# for billing"}}), 64, "contains a comment");
   EXPECT_THROW(Client(server_.unix_url(), {.key_prefix = commented}), std::invalid_argument);
   EXPECT_TRUE(raw_.keys().empty());
   EXPECT_EQ(tool({"acquire", "order #5"}).exit, 0);
