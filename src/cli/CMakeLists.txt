@@ -67,6 +67,7 @@ add_library(redlease_tool_parts OBJECT
   input/duration_option.cpp
   input/input_file.cpp
   input/names.cpp
+  input/password_scope.cpp
   input/server_url.cpp
   input/settings.cpp
   input/suggestions.cpp

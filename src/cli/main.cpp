@@ -48,7 +48,11 @@ int run_tool(int argc, char** argv, const Inherited& inherited) {
     read_command_line(app, context, argc, argv);
     return context.action();
   } catch (const Failure& failure) {
-    return report_failure(context, failure.code, failure.what(), failure.exit);
+    std::string message = failure.what();
+    // A quorum reports the refusals of its servers with another exit status.
+    if (failure.exit == number(Exit::denied) || message.contains("NOAUTH"))
+      message = context.with_withheld_passwords(message);
+    return report_failure(context, failure.code, message, failure.exit);
   } catch (const std::invalid_argument& refused) {
     return report_failure(context, "usage", with_flags(without_tool_prefix(refused.what())), number(Exit::usage));
   } catch (const LeaseLost& lost) {

@@ -11,24 +11,14 @@
 #include "cli/base/exit_code.hpp"
 #include "cli/base/flags.hpp"
 #include "cli/base/output.hpp"
+#include "cli/base/text.hpp"
 #include "cli/input/input_file.hpp"
+#include "cli/input/password_scope.hpp"
 #include "cli/input/server_url.hpp"
 #include "redlease/endpoint.hpp"
 
 namespace redlease::cli {
 namespace {
-
-// If `run` has a password file for its server, it tells its command both, as "URL FILE". So a nested call of the
-// tool knows for which server REDLEASE_PASSWORD_FILE is meant.
-constexpr const char* password_scope_variable = "REDLEASE_PASSWORD_SCOPE";
-
-// Returns the URL to which an outer `run` has bound this password file, if it has.
-std::optional<std::string> inherited_scope_of(std::string_view file) {
-  const std::string_view scope = from_environment(password_scope_variable);
-  const std::size_t space = scope.find(' ');
-  if (space == scope.npos || scope.substr(space + 1) != file) return std::nullopt;
-  return std::string(scope.substr(0, space));
-}
 
 std::string read_password(const std::string& file) {
   if (!looks_like_path(file)) {
@@ -62,9 +52,15 @@ void Context::complete(const CLI::App& app) {
   if (const auto mistake = text_in_place_of_tls_file(app); mistake && !app.got_subcommand("help"))
     throw Failure(Exit::usage, "usage", *mistake);
 
-  const bool is_file_given = is_on_command_line(app, "--password-file");
-  const std::optional<std::string> scope = inherited_scope_of(settings_.password_file);
-  if (!is_file_given && scope && !names_only_servers_of(settings_.url, *scope)) settings_.password_file.clear();
+  if (!settings_.url.contains("+sentinel://")) settings_.sentinel_password.clear();
+  const auto withhold = [this, scope = PasswordScope()](std::string_view name, std::string& value) {
+    if (!scope.excludes(name, value, settings_.url)) return;
+    value.clear();
+    withheld_.push_back(name);
+  };
+  if (!is_on_command_line(app, "--password-file")) withhold("REDLEASE_PASSWORD_FILE", settings_.password_file);
+  withhold("REDLEASE_PASSWORD", settings_.password);
+  withhold("REDLEASE_SENTINEL_PASSWORD", settings_.sentinel_password);
 
   // For a server without TLS, an empty value is the way to override the variable.
   const bool only_overrides = !from_environment("REDLEASE_TLS_CA").empty() && !uses_tls(settings_.url);
@@ -73,6 +69,13 @@ void Context::complete(const CLI::App& app) {
                   "--tls-ca is empty; nothing was done. Is a variable not set? To trust the system's authorities, "
                   "leave the option out, and unset REDLEASE_TLS_CA");
   }
+}
+
+std::string Context::with_withheld_passwords(const std::string& message) const {
+  if (withheld_.empty()) return message;
+  return with_sentence(message, fmt::format("The tool has withheld {}, which an outer `redlease run` uses for another "
+                                            "server. If this server may have that too, put {}= before this command",
+                                            fmt::join(withheld_, " and "), PasswordScope::variable));
 }
 
 Context::Context(const Context& whole, std::string url, Access access)
@@ -90,7 +93,7 @@ Context::Context(const Context& whole, std::string url, Access access)
 // checked, because on shared machines a whole group often needs to read it.
 std::string Context::url_with_password() const {
   const std::string url = url_from_environment().value_or(settings_.url);
-  const std::string_view password = from_environment("REDLEASE_PASSWORD");
+  const std::string& password = settings_.password;
   if (settings_.password_file.empty()) return password.empty() ? url : with_password(url, password);
   if (!password.empty()) {
     throw Failure(Exit::usage, "usage", "a password is given twice: in a file, and in REDLEASE_PASSWORD");
@@ -103,7 +106,7 @@ std::string Context::url_with_password() const {
 // sentinels' password too. To prevent that, an empty sentinel password is added to the URL.
 std::string Context::url_for_password_file() const {
   const std::string url = url_from_environment().value_or(settings_.url);
-  const bool user_only = has_only_sentinel_user(url) && from_environment("REDLEASE_SENTINEL_PASSWORD").empty();
+  const bool user_only = has_only_sentinel_user(url) && settings_.sentinel_password.empty();
   return user_only ? with_sentinel_password(url, "") : url;
 }
 
@@ -118,7 +121,7 @@ std::optional<std::string> Context::url_from_environment() const {
   const char* url = std::getenv("REDLEASE_URL");
   if (url == nullptr) return std::nullopt;
   if (settings_.url == url) return url;
-  const bool separate = !settings_.password_file.empty() || !from_environment("REDLEASE_PASSWORD").empty();
+  const bool separate = !settings_.password_file.empty() || !settings_.password.empty();
   if (settings_.url != without_password(url) && settings_.url != without_possible_password(url)) return std::nullopt;
   if (separate && !lacks_password(url)) return std::nullopt;
   return url;
@@ -140,9 +143,8 @@ const Context::Access& Context::access() const {
     access.url = url_for_password_file();
     access.rereads_password = true;
   }
-  if (const auto password = from_environment("REDLEASE_SENTINEL_PASSWORD"); !password.empty()) {
-    access.url = with_sentinel_password(access.url, password);
-  }
+  if (!settings_.sentinel_password.empty())
+    access.url = with_sentinel_password(access.url, settings_.sentinel_password);
   // A pipe can be read only once, so TLS files that are pipes are copied into memory. Each path is copied only once,
   // because the certificate and its key may come from the same pipe.
   std::map<std::string, std::string> copies;
@@ -213,8 +215,13 @@ std::map<std::string, std::string> Context::environment() const {
                                    {"REDLEASE_TLS_KEY", &settings_.tls.key_file}}) {
     out[name] = !file->empty() && can_be_read_again(*file) ? std::filesystem::absolute(*file).string() : "";
   }
-  const std::string& path = out["REDLEASE_PASSWORD_FILE"];
-  out[password_scope_variable] = path.empty() ? "" : fmt::format("{} {}", without_password(settings_.url), path);
+  PasswordScope scope;
+  if (!in_memory()) {
+    scope.add("REDLEASE_PASSWORD_FILE", out["REDLEASE_PASSWORD_FILE"], settings_.url);
+    scope.add("REDLEASE_PASSWORD", settings_.password, settings_.url);
+    scope.add("REDLEASE_SENTINEL_PASSWORD", settings_.sentinel_password, settings_.url);
+  }
+  out[PasswordScope::variable] = scope.str();
   return out;
 }
 

@@ -31,6 +31,9 @@ class Context {
   /// Applies the rules that depend on where an option's value has come from. Call it after parsing. Throws Failure.
   void complete(const CLI::App&);
 
+  /// Adds to the message about a refused login which variables complete() has withheld from this server, and why.
+  std::string with_withheld_passwords(const std::string& message) const;
+
   /// Runs the chosen command and returns its exit code. It is set during parsing, and main() calls it.
   std::function<int()> action;
   /// The program that `run` is to start, and its arguments: the words after "--", unchanged.
@@ -98,6 +101,7 @@ class Context {
   std::string checked_server(const std::string& url) const;
 
   Settings settings_;
+  std::vector<std::string_view> withheld_;  // the names of variables
   mutable std::optional<Access> access_;
 };
 

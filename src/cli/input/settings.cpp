@@ -12,6 +12,8 @@
 namespace redlease::cli {
 
 void add_settings(CLI::App& app, Settings& settings) {
+  settings.password = from_environment("REDLEASE_PASSWORD");
+  settings.sentinel_password = from_environment("REDLEASE_SENTINEL_PASSWORD");
   // There is no default server. sudo and cron drop REDLEASE_URL, and each machine would then lock at its own localhost.
   app.add_option(
          "--url", settings.url,

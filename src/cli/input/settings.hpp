@@ -17,6 +17,7 @@ namespace redlease::cli {
 struct Settings {
   std::string url;  ///< may contain passwords, so never print it
   std::string password_file;
+  std::string password, sentinel_password;  ///< from REDLEASE_PASSWORD and REDLEASE_SENTINEL_PASSWORD
   std::string prefix;
   std::optional<Millis> op_timeout;
   TlsOptions tls;

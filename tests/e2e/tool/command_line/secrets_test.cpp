@@ -26,6 +26,11 @@ class ToolSecrets : public ::testing::Test {
     return run_tool({"run", "outer", "--url", server_.unix_url(), "--password-file", file_, "--", "sh", "-c", script,
                      REDLEASE_TOOL});
   }
+  // Does the same with the password in REDLEASE_PASSWORD.
+  ToolResult nested_with_variable(const std::string& script) const {
+    return run_tool({"run", "outer", "--", "sh", "-c", script, REDLEASE_TOOL},
+                    {.url = server_.unix_url(), .env = {{"REDLEASE_PASSWORD", "hunter2"}}});
+  }
   bool other_has_got_the_password() const {
     const auto has_it = [](const Words& command) { return std::ranges::count(command, "hunter2") > 0; };
     return std::ranges::any_of(other_.commands(), has_it);
@@ -52,8 +57,12 @@ TEST_F(ToolSecrets, PasswordInTheUrlIsNotShownByPs) {
 TEST_F(ToolSecrets, NestedCallSendsTheOuterPasswordToNoOtherServer) {
   const std::string url = other_.url();
   for (const std::string& script : {"$0 run inner --url " + url + " -- true", "REDLEASE_URL=" + url + " $0 show inner",
-                                    "$0 run middle --op-timeout 3s -- $0 show inner --url " + url}) {
-    EXPECT_EQ(nested(script).exit, 77) << script;
+                                    "$0 run middle --op-timeout 3s -- $0 show inner --url " + url,
+                                    "$0 run middle --url memory: -- $0 show inner --url " + url}) {
+    for (const ToolResult& result : {nested(script), nested_with_variable(script)}) {
+      EXPECT_EQ(result.exit, 77) << script;
+      EXPECT_TRUE(contains(result.err, "has withheld REDLEASE_PASSWORD")) << result.err;
+    }
     EXPECT_FALSE(other_has_got_the_password()) << script;
   }
   nested("$0 show inner --url " + url + " --password-file \"$REDLEASE_PASSWORD_FILE\"");
@@ -73,9 +82,31 @@ TEST_F(ToolSecrets, FileFromTheVariableIsForTheOuterServerToo) {
 TEST_F(ToolSecrets, NestedCallHasThePasswordForTheSameServer) {
   for (const std::string& options :
        Words{"", "--url " + server_.unix_url(), "--url unix://" + server_.socket_path() + "?db=2"}) {
-    const ToolResult result = nested("$0 run inner --op-timeout 3s " + options + " -- true");
-    EXPECT_EQ(result.exit, 0) << options << result.err;
+    const std::string script = "$0 run inner --op-timeout 3s " + options + " -- true";
+    for (const ToolResult& result : {nested(script), nested_with_variable(script)})
+      EXPECT_EQ(result.exit, 0) << options << result.err;
   }
+}
+
+TEST_F(ToolSecrets, NestedCallUsesAPasswordThatTheScriptGives) {
+  const RedisServer second({"requirepass another"});
+  std::ofstream(second.dir() + "/password") << "another\n";
+  const std::string run_there = "$0 run inner --op-timeout 3s --url " + second.unix_url();
+  for (const std::string& script :
+       {"REDLEASE_PASSWORD=another " + run_there + " -- $0 show inner --op-timeout 3s",
+        run_there + " --password-file " + second.dir() + "/password -- $0 show inner --op-timeout 3s"}) {
+    const ToolResult result = nested_with_variable(script);
+    EXPECT_EQ(result.exit, 0) << script << result.err;
+  }
+  nested_with_variable("REDLEASE_PASSWORD_SCOPE= $0 show inner --url " + other_.url());
+  EXPECT_TRUE(other_has_got_the_password()) << "the message about a withheld password suggests this";
+}
+
+TEST_F(ToolSecrets, PasswordThatTheOuterCallDoesNotUseIsNotWithheld) {
+  const ToolResult result =
+      run_tool({"run", "outer", "--", REDLEASE_TOOL, "show", "inner", "--op-timeout=3s", "--url", server_.unix_url()},
+               {.url = "memory:", .env = {{"REDLEASE_PASSWORD", "hunter2"}}});
+  EXPECT_EQ(result.exit, 0) << result.err;
 }
 
 TEST_F(ToolSecrets, NestedCallUsesAFileThatTheScriptNames) {

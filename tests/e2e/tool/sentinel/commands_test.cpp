@@ -5,6 +5,7 @@
 
 #include "framework/contains.hpp"
 #include "framework/servers/certificates.hpp"
+#include "framework/servers/scripted_server.hpp"
 #include "framework/servers/sentinel_group.hpp"
 #include "framework/tool/doctor.hpp"
 
@@ -91,6 +92,12 @@ TEST(ToolSentinel, EachPasswordReachesItsServerAndIsNeverShown) {
   EXPECT_TRUE(contains(suggested.err, lone.url() + "?sentinel_tls=no")) << suggested.err;
   const auto child = with("", data, {"run", "nightly", "--url", whole, "--", "sh", "-c", "echo $REDLEASE_URL"});
   EXPECT_EQ(child.out, lone.url() + "\n") << child.err;
+
+  const ScriptedServer stranger([](const Words&) { return "-NOAUTH Authentication required.\r\n"; });
+  const std::string elsewhere = "redis+sentinel://127.0.0.1:" + std::to_string(stranger.port()) + "/mymaster";
+  const auto nested = with(lone.url(), both, {"run", "nightly", "--", REDLEASE_TOOL, "show", "a", "--url", elsewhere});
+  EXPECT_TRUE(contains(nested.err, "withheld REDLEASE_PASSWORD and REDLEASE_SENTINEL_PASSWORD")) << nested.err;
+  for (const Words& command : stranger.commands()) EXPECT_FALSE(std::ranges::contains(command, secret));
 }
 
 TEST(ToolSentinel, TheRuleInTheDocsIsEnoughAtASentinel) {
