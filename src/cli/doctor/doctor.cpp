@@ -97,11 +97,11 @@ Finding finding_of(std::string_view id, std::string_view risk_if_unknown, Verdic
   return {id, std::move(verdict), !risk_if_unknown.empty(), accepted};
 }
 
-// These checks are skipped for the servers of a quorum. A quorum has no queue. A quorum also tolerates a server that
-// loses its leases in a restart, because it ignores that server for a while (the quarantine). The check
-// quorum.persistence covers that case instead.
-constexpr std::array<std::string_view, 4> not_at_quorums{"acl.queue", "durability.persistence", "durability.restart",
-                                                         "lease.handover"};
+// These checks are skipped for the servers of a quorum. A quorum has no queue and no guarded writes. A quorum also
+// tolerates a server that loses its leases in a restart, because it ignores that server for a while (the quarantine).
+// The check quorum.persistence covers that case instead.
+constexpr std::array<std::string_view, 5> not_at_quorums{"acl.queue", "durability.persistence", "durability.restart",
+                                                         "lease.handover", "lease.update"};
 
 Report examined(Probe& probe, const StopOnSignal& signals, StatusLine* progress) {
   const DoctorOptions& options = probe.options();

@@ -1,13 +1,15 @@
-// The checks lease.*, which use a real Client to acquire, renew, hand over and release a test lease. The name of that
-// lease is called the scratch key.
+// The checks lease.*, which use a real Client to acquire, renew, hand over and release a test lease, and to write under
+// it. The name of that lease is called the scratch key.
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
+#include <stop_token>
 #include <thread>
 
 #include "cli/base/flags.hpp"
 #include "cli/base/quantity.hpp"
+#include "cli/base/sleep.hpp"
 #include "cli/doctor/finding.hpp"
 #include "cli/doctor/probe.hpp"
 #include "redlease/detail/base/mutex.hpp"
@@ -34,10 +36,12 @@ std::string_view checks_to_see(const std::error_code& code) {
   return "see the checks topology.*, durability.disk, memory.free and replication.replicas";
 }
 
+bool is_inconclusive(const Error& error) {
+  return error.code == Errc::bad_reply || error.code == Errc::unknown_outcome || error.code == Errc::timed_out;
+}
+
 Verdict failed(std::string_view what, const Error& error) {
-  if (error.code == Errc::bad_reply || error.code == Errc::unknown_outcome || error.code == Errc::timed_out) {
-    return unknown(fmt::format("{}: {}", what, user_message(error)));
-  }
+  if (is_inconclusive(error)) return unknown(fmt::format("{}: {}", what, user_message(error)));
   return fail(fmt::format("{}: {}", what, user_message(error)), "leases cannot be acquired or kept on this server now",
               std::string(checks_to_see(error.code)));
 }
@@ -136,6 +140,29 @@ Verdict handover(Probe& probe) {
             " after its release");
 }
 
+Verdict update(Probe& probe) {
+  if (!probe.may_lease || probe.renewals.empty()) return unknown("not tried: see acl.lease and lease.cycle");
+  // The Client would repeat an unanswered write for longer than doctor may take. But a write that is stopped in flight
+  // leaves its record behind, so it always gets a second, and a signal does not stop it.
+  std::stop_source stop;
+  const Deadline end = deadline_in(std::clamp<Millis>(probe.left(), 1s, 2 * probe.call_timeout()));
+  const std::jthread timer([&](const std::stop_token& done) {
+    sleep_until(end, done);
+    stop.request_stop();
+  });
+  const std::string key = probe.scratch_data_key();
+  const auto decide = [&](const Replies&) -> Commands { return {{"SET", key, "doctor", "PX", 60'000}}; };
+  const Result<Replies> written = probe.client().update(LeaseKey(probe.options().scratch_key), {{"GET", key}}, decide,
+                                                        scratch_options(probe), stop.get_token());
+  probe.expire_scratch();
+  if (written.has_value()) return ok("read and wrote a key under the lease");
+  const Error& error = written.error();
+  const std::string found = "update: " + user_message(error);
+  if (stop.stop_requested() || is_inconclusive(error) || error.code == Errc::busy) return unknown(found);
+  return warn(found, "read, write, update and if_held fail on this server; leases are not affected",
+              fmt::format("{}; if you use none of these calls, add --accept lease.update", checks_to_see(error.code)));
+}
+
 Verdict latency(Probe& probe) {
   std::string_view of = "renewal";
   std::vector<LeaseClock::duration> times = probe.renewals;
@@ -177,8 +204,9 @@ Verdict scratch(Probe& probe) {
 }  // namespace
 
 std::span<const Check> lease_checks() {
-  static constexpr std::array<Check, 4> checks{{{"lease.cycle", cycle, "leases may not work here at all"},
+  static constexpr std::array<Check, 5> checks{{{"lease.cycle", cycle, "leases may not work here at all"},
                                                 {"lease.handover", handover},
+                                                {"lease.update", update},
                                                 {"lease.latency", latency},
                                                 {"lease.scratch", scratch}}};
   return checks;

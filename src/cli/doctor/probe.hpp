@@ -159,6 +159,8 @@ class Probe {
   // The following functions are defined in scratch.cpp. They clean up the key of doctor's test lease (the scratch key),
   // and the helper keys that the scripts store beside that key.
 
+  /// Returns the key that doctor writes under its test lease. It is in the same slot, and counts as a helper key.
+  std::string scratch_data_key() const;
   /// Makes the helper keys expire in a minute, in case doctor is killed before it removes them. Call it after every
   /// attempt to acquire the test lease.
   void expire_scratch();

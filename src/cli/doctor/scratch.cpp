@@ -14,10 +14,12 @@ using namespace detail;
 
 std::string random_scratch_key() { return "redlease:doctor:" + OwnerToken::generate().str().substr(0, 16); }
 
+std::string Probe::scratch_data_key() const { return helper_name(scratch_key(), "lease:data"); }
+
 Words Probe::scratch_names() const {
   const std::string key = scratch_key();
   const HelperNames names(key);
-  return {key, std::string(names.meta()), std::string(names.queue()), std::string(names.seen())};
+  return {key, std::string(names.meta()), std::string(names.queue()), std::string(names.seen()), scratch_data_key()};
 }
 
 // Throws if the key of doctor's test lease, or one that the scripts store beside it, exists. A name that the user has

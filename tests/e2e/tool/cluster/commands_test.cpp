@@ -74,7 +74,7 @@ TEST(DoctorCluster, HealthyClusterPassesExceptForSingleHost) {
   for (const Json& server : report.json.at("servers")) {
     std::map<std::string, std::string> status;
     for (const Json& check : server.at("checks")) status[check.at("id")] = check.at("status");
-    for (const auto* id : {"topology.mode", "acl.lease", "acl.cluster", "lease.cycle", "lease.handover",
+    for (const auto* id : {"topology.mode", "acl.lease", "acl.cluster", "lease.cycle", "lease.handover", "lease.update",
                            "lease.scratch", "memory.policy", "clock.rate"}) {
       EXPECT_EQ(status[id], "ok") << id << ": " << server;
     }

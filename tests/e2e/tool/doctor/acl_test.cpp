@@ -91,7 +91,8 @@ TEST_F(DoctorUsers, UserWithoutKeyAccessGetsOnlyKeyFinding) {
   EXPECT_EQ(before.status("lease.cycle"), "unknown");
   EXPECT_EQ(apply_advice(before, "acl.lease", raw_, url_), 1);
   const DoctorReport after = run_doctor(url_, {"--prefix", "a*[b]:"});
-  for (const auto* check : {"acl.lease", "acl.queue", "acl.fenced_set", "lease.cycle", "lease.handover"}) {
+  for (const auto* check :
+       {"acl.lease", "acl.queue", "acl.fenced_set", "lease.cycle", "lease.handover", "lease.update"}) {
     EXPECT_EQ(after.status(check), "ok") << after.finding(check);
   }
   EXPECT_EQ(raw_.keys(), Words{});

@@ -83,8 +83,7 @@ TEST_F(Doctor, DoctorWritesOnlyScratchKeyAndChangesNoSetting) {
         std::set<std::string>{"SET", "DEL", "PEXPIRE", "PEXPIREAT", "ZADD", "ZREM", "ZPOPMIN", "HSET", "HDEL"}.contains(
             name);
     if (!writes) continue;
-    EXPECT_TRUE(line.argv.at(1) == "billing:tried" ||
-                line.argv.at(1).starts_with("billing:tried:{billing:tried}lease:"))
+    EXPECT_TRUE(line.argv.at(1) == "billing:tried" || line.argv.at(1).starts_with("billing:tried:{billing:tried}"))
         << line.line;
   }
   const std::set<std::string> known{
@@ -95,6 +94,17 @@ TEST_F(Doctor, DoctorWritesOnlyScratchKeyAndChangesNoSetting) {
   for (const std::string& name : asked) EXPECT_TRUE(known.contains(name)) << name;
   EXPECT_TRUE(asked.contains("SCAN"));
   EXPECT_EQ(raw_.keys(), Words{});
+}
+
+TEST_F(Doctor, ServerThatRefusesGuardedWritesIsAWarning) {
+  expect_finding(run_doctor(server_.unix_url()), "lease.update", "ok", "wrote a key");
+  // This user may use all keys of the test lease, except the record of a write.
+  Words rules = lease_rules();
+  rules.emplace_back("~tried:{tried}lease:*");
+  make_user(raw_, "~tried", rules);
+  const DoctorReport report = run_doctor(limited_user_url(server_), {"--scratch-key", "tried"});
+  EXPECT_EQ(report.status("lease.cycle"), "ok") << report.json;
+  expect_finding(report, "lease.update", "warn", "--accept lease.update");
 }
 
 TEST_F(Doctor, ReportListsWorstLastAndQuietShortensIt) {
