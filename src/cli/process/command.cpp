@@ -174,7 +174,7 @@ void Command::reap() {
     if (::waitid(P_ALL, 0, &info, WEXITED | WSTOPPED | WNOHANG) != 0 || info.si_pid == 0) break;
     // A session whose leader was killed has not detached itself. When su gets SIGTERM, it kills that leader, but leaves
     // it to us only two seconds later, and the rest of the session looks like a daemon meanwhile.
-    if (info.si_code == CLD_KILLED && seen_.contains(info.si_pid)) seen_[info.si_pid] = unknown_parent;
+    if (info.si_code == CLD_KILLED && seen_.contains(info.si_pid)) seen_[info.si_pid] = {unknown_parent};
     if (witness_ && info.si_pid == witness_->id() && info.si_code != CLD_STOPPED) witness_.reset();
     if (info.si_pid != leader_) continue;  // other children only need to be reaped
     if (info.si_code == CLD_STOPPED) {
@@ -204,20 +204,25 @@ void Command::claim_sessions() {
 }
 
 void Command::note_sessions() {
-  SessionParents sessions = descendants_.other_sessions();
+  const SessionParents sessions = descendants_.other_sessions();
   // This comes before the list is changed, because the command may have been interrupted or ended during the search.
   reap();
   if (status_) return;
-  // Most looks only add sessions, since a script may clean up for a moment after `timeout` has orphaned its work.
-  if (++looks_ % 4 == 0) seen_.clear();
-  seen_.merge(sessions);
+  looked_at_ = LeaseClock::now();
+  std::erase_if(seen_, [&](const auto& entry) { return !sessions.contains(entry.first); });
+  for (const auto& [session, parent] : sessions) {
+    Seen& seen = seen_[session];
+    seen = parent != no_parent ? Seen{parent} : Seen{seen.parent, std::min(seen.orphaned_at, looked_at_)};
+  }
 }
 
 // Notes the sessions in which the command is working. An orphan may just have lost its parent to the interruption, so
-// the last look decides whether it is a daemon. If it is newer than that look, it gets the parent `if_unseen`.
-void Command::note_work(pid_t if_unseen) {
+// it is a daemon only if we saw it orphaned by `orphaned_by`. If we never saw its parent, it gets `if_unseen`.
+void Command::note_work(Deadline orphaned_by, pid_t if_unseen) {
   for (auto [session, parent] : descendants_.other_sessions()) {
-    if (parent == no_parent) parent = seen_.contains(session) ? seen_.at(session) : if_unseen;
+    const Seen& seen = seen_[session];
+    if (parent == no_parent && seen.orphaned_at > orphaned_by)
+      parent = seen.parent != no_parent ? seen.parent : if_unseen;
     if (parent != no_parent) work_.try_emplace(session, parent);
   }
 }
@@ -234,7 +239,7 @@ void Command::check_witness() {
   // An interactive program goes on after Ctrl-C. But whoever has sent SIGTERM may wait until the group is empty.
   if (!status_ && signal != SIGTERM) witness_.emplace(inherited_, leader_);
   // A script that cleans up with `kill 0` may have started a daemon in the line before.
-  note_work(is_own ? no_parent : unknown_parent);
+  note_work(looked_at_, is_own ? no_parent : unknown_parent);
 }
 
 // Returns the signal that seems to have ended the leader or its work, or 0. Shells report that as 128 plus its number.
@@ -249,12 +254,13 @@ int Command::ending_signal() const {
 std::vector<Process> Command::end_interrupted_work() {
   const bool has_new_signal = ending_signal() != 0 && ending_signal() != interrupted_by_;
   if (has_new_signal) is_cut_short_ = true;
-  if (has_new_signal || status_ == status_of_timeout) note_work(unknown_parent);
+  // The signal may have orphaned the work a moment before the leader has ended.
+  if (has_new_signal || status_ == status_of_timeout) note_work(looked_at_ - Millis(500), unknown_parent);
   std::erase_if(work_, [this](const auto& entry) {
     const auto [session, parent] = entry;
     const bool may_be_service = status_ == 0 || (!is_cut_short_ && parent == leader_);
     // A session that has lost its leader is no service, but what remains of the work when su has killed its shell.
-    return may_be_service && read_process(session).transform(&Process::leads_session) == true;
+    return may_be_service && read_process(session).transform(&Process::leads_session).value_or(false);
   });
   if (work_.empty()) return {};
   for (const pid_t session : std::views::keys(work_)) descendants_.claim(session);

@@ -3,6 +3,7 @@
 // decides when to do what. Both are used on the main thread.
 #include <sys/types.h>
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -71,7 +72,12 @@ class Command {
   void signal_all(int) const;
 
  private:
-  void note_work(pid_t if_unseen);
+  struct Seen {
+    pid_t parent{no_parent};  // on which the session last hung
+    Deadline orphaned_at{Deadline::max()};
+  };
+
+  void note_work(Deadline orphaned_by, pid_t if_unseen);
   void check_witness();
   int ending_signal() const;
 
@@ -81,12 +87,12 @@ class Command {
   Descendants descendants_;
   pid_t leader_{-1};
   std::optional<Witness> witness_;
-  int interrupted_by_{0};     // the last signal that the witness has seen
-  bool is_cut_short_{false};  // whether a signal has come that the leader has not sent itself
-  SessionParents work_;       // the sessions in which the command was working when it was interrupted
-  SessionParents seen_;       // the sessions that note_sessions() has found
-  unsigned looks_{0};
-  int failure_{-1};  // a pipe through which the child sends errno if it cannot run the command
+  int interrupted_by_{0};       // the last signal that the witness has seen
+  bool is_cut_short_{false};    // whether a signal has come that the leader has not sent itself
+  SessionParents work_;         // the sessions in which the command was working when it was interrupted
+  std::map<pid_t, Seen> seen_;  // the sessions that note_sessions() has found
+  Deadline looked_at_{};        // when it last ran
+  int failure_{-1};             // a pipe through which the child sends errno if it cannot run the command
   int start_error_{0};
   std::optional<int> status_;
   bool group_over_{false}, over_{false};

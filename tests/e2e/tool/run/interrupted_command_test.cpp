@@ -33,6 +33,11 @@ class InterruptedCommand : public ToolRun {
     };
     return eventually([&] { return std::ranges::any_of(processes(), is_witness); }, 10s);
   }
+  // Makes timeout(1) act as if its time were up. It is ready for that only once it waits for its child.
+  static void expire(pid_t timeout) {
+    EXPECT_TRUE(eventually([&] { return read_proc_file(timeout, "status").contains("State:\tS"); }, 10s));
+    ::kill(timeout, SIGALRM);
+  }
   bool is_released() {
     return eventually([&] { return !raw_.exists("nightly"); }, 20s);
   }
@@ -184,14 +189,14 @@ TEST_F(InterruptedCommand, WorkThatHangsOnAnotherProcessEndsWithKill0) {
 // Here timeout is the first process. It has started the session itself, signals its own group, and exits with 124.
 TEST_F(InterruptedCommand, WorkEndsIfTimeoutEndsItsSessionsLeader) {
   REDLEASE_RUNNING(tool, {}, "echo $$ > $D/first; exec timeout 60 setsid sh -c 'sh $D/work; true'");
-  ::kill(pid_in("first"), SIGALRM);
+  expire(pid_in("first"));
   EXPECT_EQ(tool.wait().exit, 124);
   EXPECT_TRUE(is_gone(child));
 }
 
 TEST_F(InterruptedCommand, WorkEndsIfTimeoutEndsItsParent) {
   REDLEASE_RUNNING(tool, {}, "timeout 60 sh -c 'echo $PPID > $D/timeout; setsid sh $D/work & wait'; exit $?");
-  ::kill(pid_in("timeout"), SIGALRM);  // as when its time is up
+  expire(pid_in("timeout"));
   EXPECT_EQ(tool.wait().exit, 124);
   EXPECT_TRUE(is_gone(child));
   EXPECT_TRUE(contains(tool.err(), "its work in other sessions was sent SIGTERM")) << tool.err();
