@@ -60,7 +60,7 @@ TEST(DoctorCluster, HealthyClusterPassesExceptForSingleHost) {
     for (std::size_t i = 0; i < 3; ++i) {
       for (const std::string& key : RawClient(cluster().node(i).unix_url()).keys()) all.push_back(key);
     }
-    return all;
+    return without_records(all);
   };
   const Words before = keys();
   // The default ttl of 30 s is slightly too short for a failover of this cluster.
@@ -74,7 +74,7 @@ TEST(DoctorCluster, HealthyClusterPassesExceptForSingleHost) {
   for (const Json& server : report.json.at("servers")) {
     std::map<std::string, std::string> status;
     for (const Json& check : server.at("checks")) status[check.at("id")] = check.at("status");
-    for (const auto* id : {"topology.mode", "acl.lease", "acl.cluster", "lease.cycle", "lease.handover",
+    for (const auto* id : {"topology.mode", "acl.lease", "acl.cluster", "lease.cycle", "lease.handover", "lease.update",
                            "lease.scratch", "memory.policy", "clock.rate"}) {
       EXPECT_EQ(status[id], "ok") << id << ": " << server;
     }
