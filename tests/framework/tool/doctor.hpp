@@ -39,12 +39,6 @@ int apply_advice(const DoctorReport&, const std::string& id, RawClient& server, 
 /// Reruns the doctor for up to a minute, and expects that the check `id` becomes "ok".
 void expect_fixed(const std::string& url, const std::string& id, const Words& options = {});
 
-/// Removes the records of guarded writes from a list of keys. They expire by themselves.
-inline Words without_records(Words keys) {
-  std::erase_if(keys, [](const std::string& key) { return key.ends_with(".write.lease:seen"); });
-  return keys;
-}
-
 /// Splits a text into words at whitespace.
 Words words(const std::string&);
 /// Returns the ACL rules that leases need, as docs/acl.md lists them.

@@ -60,7 +60,7 @@ TEST(DoctorCluster, HealthyClusterPassesExceptForSingleHost) {
     for (std::size_t i = 0; i < 3; ++i) {
       for (const std::string& key : RawClient(cluster().node(i).unix_url()).keys()) all.push_back(key);
     }
-    return without_records(all);
+    return all;
   };
   const Words before = keys();
   // The default ttl of 30 s is slightly too short for a failover of this cluster.

@@ -67,7 +67,7 @@ TEST_P(DoctorAcl, MissingAclRuleIsNamedAndGrantingItFixesCheck) {
   const DoctorReport after = run_doctor(url, {"--prefix", "billing:"});
   EXPECT_EQ(after.status(missing.check), "ok") << after.finding(missing.check);
   EXPECT_EQ(after.json.at("summary").at("refused_commands"), 0) << after.json;
-  EXPECT_EQ(without_records(raw.keys()), Words{});
+  EXPECT_EQ(raw.keys(), Words{});
 }
 
 INSTANTIATE_TEST_SUITE_P(Rules, DoctorAcl, ::testing::ValuesIn(missing_rules()),
@@ -95,7 +95,7 @@ TEST_F(DoctorUsers, UserWithoutKeyAccessGetsOnlyKeyFinding) {
        {"acl.lease", "acl.queue", "acl.fenced_set", "lease.cycle", "lease.handover", "lease.update"}) {
     EXPECT_EQ(after.status(check), "ok") << after.finding(check);
   }
-  EXPECT_EQ(without_records(raw_.keys()), Words{});
+  EXPECT_EQ(raw_.keys(), Words{});
 }
 
 TEST_F(DoctorUsers, ReadOnlyKeyAccessIsReported) {

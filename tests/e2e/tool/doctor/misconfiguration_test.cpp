@@ -271,7 +271,7 @@ TEST(DoctorDeployments, DoctorKeepsTimeLimitOnSlowLink) {
   const DoctorReport report = run_doctor(proxy.url(), {"--limit", "2s"});
   EXPECT_LE(LeaseClock::now() - begun, Millis(15'000));
   expect_finding(report, "clock.rate", "unknown", "the --limit of 2.0 s was reached");
-  EXPECT_EQ(without_records(RawClient(server.unix_url()).keys()), Words{});
+  EXPECT_EQ(RawClient(server.unix_url()).keys(), Words{});
 }
 
 TEST(DoctorDeployments, SlowLinkIsReportedAndLongerTtlFixesIt) {

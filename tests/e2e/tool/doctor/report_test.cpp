@@ -46,7 +46,7 @@ TEST_P(DoctorHealthyServer, HealthyServerPassesAndDoctorCleansUp) {
     EXPECT_NE(check.at("found"), "");
   }
   EXPECT_GE(report.json.at("checks").size(), 24U);
-  EXPECT_EQ(without_records(raw_.keys()), before);
+  EXPECT_EQ(raw_.keys(), before);
   const RawReply log = raw_.command({"ACL", "LOG"});
   EXPECT_TRUE(log.elements.empty()) << to_string(log);
 }
@@ -93,7 +93,7 @@ TEST_F(Doctor, DoctorWritesOnlyScratchKeyAndChangesNoSetting) {
       "ZRANGE",         "ZRANK",      "ZREM",      "ZSCORE",  "HGETALL",     "HMGET",  "PEXPIREAT", "GETRANGE"};
   for (const std::string& name : asked) EXPECT_TRUE(known.contains(name)) << name;
   EXPECT_TRUE(asked.contains("SCAN"));
-  EXPECT_EQ(without_records(raw_.keys()), Words{});
+  EXPECT_EQ(raw_.keys(), Words{});
 }
 
 TEST_F(Doctor, ServerThatRefusesGuardedWritesIsAWarning) {
@@ -151,7 +151,7 @@ TEST_F(Doctor, InvalidArgumentsAreAUsageError) {
                                                  {"extra"}}) {
     EXPECT_EQ(run(invalid).exit, 64) << ::testing::PrintToString(invalid);
   }
-  EXPECT_EQ(without_records(raw_.keys()), Words{});
+  EXPECT_EQ(raw_.keys(), Words{});
 }
 
 TEST_F(Doctor, DoctorEscapesUntrustedText) {
@@ -167,7 +167,7 @@ TEST_F(Doctor, InterruptedDoctorExitsPromptlyAndCleansUp) {
     ASSERT_TRUE(eventually([&] { return raw_.exists("tried:{tried}lease:meta"); }, 10s));
     tool.signal(signal);
     EXPECT_EQ(tool.wait(Millis(10'000)).exit, exit);
-    EXPECT_EQ(without_records(raw_.keys()), Words{});
+    EXPECT_EQ(raw_.keys(), Words{});
   }
 }
 
