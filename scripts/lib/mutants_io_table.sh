@@ -114,7 +114,7 @@ script 'release.lua leaves a lease with waiters alone' release "/return {'waiter
   scripts_test ScriptRules.UncontendedReleaseLeavesALeaseWithWaitersUntouched
 script 'a new share does not shorten the life of meta' lib/meta '/if min_meta_ttl_ms then/d' \
   leases_virtual_test MetaLifetime.ReaderThatIsJoinedByOneWithAShorterRetention
-mutant 'the first renewal after a hand-over extends meta' lease/wait.ipp 's/ && !granted.handed_over) lease.meta/) lease.meta/' \
+mutant 'the first renewal after a hand-over extends meta' lease/wait.ipp 's/granted.handed_over ? Deadline::min() : //' \
   leases_virtual_test MetaLifetime.GuardThatWasHandedOverWithAShorterRetention
 mutant 'a waiter with a long ttl claims its reservation' backend/redis/redis_queue.ipp 's/ || needs_reservation(waiter.request)//' \
   waiting_virtual_test PausedWaiter.LongTtlIsClaimedAfterAQuickHandOver/server
@@ -996,8 +996,10 @@ mutant 'the first sentinel that replies is not trusted at once' route/sentinel/s
   sentinel_virtual_test SentinelFaults.NewProcessWaitsForOtherSentinelsAfterFirstReply
 mutant 'a replica is not taken for the primary' route/sentinel/sentinel_query.ipp 's/role.items\[0\].text != "master"/false/' \
   sentinel_virtual_test SentinelFaults.AReplicaIsNotTakenForThePrimaryThoughSentinelsNameIt
-mutant 'calls to a primary that was replaced are abandoned' route/sentinel/sentinels.ipp '/^      primary_->given_up.request_stop();$/d' \
+mutant 'calls to a primary that was replaced are abandoned' route/sentinel/sentinels.ipp '/^    if (primary_) give_up_primary();$/d' \
   failover_virtual_test Topology/Failover.HungPrimaryIsAbandonedAndNeverUsedAgain/sentinel
+script 'BLESS is not replicated' lib/bless '/REPL_NONE/d' \
+  failover_test Acks.ReplicaThatLacksBlessGetsTheGrant
 
 # --- Clusters ---
 mutant 'a request that follows ASK is sent with ASKING' backend/redis/execute.ipp \
@@ -1463,7 +1465,7 @@ simulated 'leftover: a call that gets only some names releases them' lease/guard
 simulated 'meta: keep_meta.lua extends it' lua/common/keep_meta.lua '/^if remaining_ms/d'
 simulated "meta: a quorum's renewal extends it" lua/quorum/renew.lua '/^  extend_meta(/d'
 simulated 'meta: it is extended after SCRIPT FLUSH' resp/encoder.ipp 's/missing |= ~connection.cached/missing = ~connection.cached/'
-simulated 'meta: the first renewal after a hand-over extends it' lease/wait.ipp 's/ && !granted.handed_over) lease.meta/) lease.meta/'
+simulated 'meta: the first renewal after a hand-over extends it' lease/wait.ipp 's/granted.handed_over ? Deadline::min() : //'
 simulated 'meta: a renewal by hand extends it' lease/lease_state.ipp '/request.beyond_meta = /d'
 simulated 'meta: a waiter that claims its reservation extends it' lua/lib/extend.lua '/^  extend_meta(request.ttl_ms/d'
 simulated 'meta: a new share does not shorten it' lua/lib/meta.lua '/if min_meta_ttl_ms then/d'

@@ -181,6 +181,28 @@ TEST_F(LockDelay, NoneAfterAnExpiry) {
   }
 }
 
+TEST_F(LockDelay, NoneAfterAHolderWithoutAFenceThatHadWaited) {
+  const Client brief(url, {.fence_retention = 1s});
+  for (const Millis first_hold : {0ms, 1'000ms}) {  // After a long hold, the hand-over has to be claimed.
+    const std::string name = "job" + std::to_string(first_hold.count());
+    Guard first = brief.acquire(name);
+    sleep_for(first_hold);
+    Deadline crashed_at{};
+    const std::jthread holder = start([&] {
+      Lease lease = brief.acquire<Lease>(name, {.ttl = 2s, .wait = 1min, .fenced = false});
+      for (int i = 0; i < 20; ++i) {
+        sleep_for(500ms);
+        EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
+      }
+      lease.abandon();
+      crashed_at = LeaseClock::now();
+    });
+    (void)first.release();
+    const Guard next = other.acquire(name, patient);
+    EXPECT_LE(LeaseClock::now() - crashed_at, 2s + 100ms);
+  }
+}
+
 TEST_F(LockDelay, NoneForACallerThatHasNotBeenWaiting) {
   const Guard leader = client.acquire("job", patient);
   EXPECT_NE(holder_for_newcomer(), "nobody");

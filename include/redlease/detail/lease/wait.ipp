@@ -108,7 +108,9 @@ LeaseState Wait::take_lease() {
   lease.acquired = granted.counted_from;
   lease.deadline = deadline_of(granted);
   lease.fence = granted.fence;
-  if (lease.fenced && !granted.handed_over) lease.meta.expiry = granted.counted_from + context_.ttl;
+  // Scripts give a fence even to a lease that wants none. If that expired first, waiters would suspect a loss of data.
+  if (granted.fence != FencingToken{})
+    lease.meta.expiry = granted.handed_over ? Deadline::min() : granted.counted_from + context_.ttl;
   lease.slot = granted.slot;
   lease.partial = granted.partial;
   lease.contended = contended_;
