@@ -194,9 +194,9 @@ class REDLEASE_EXPORT Client {
   /// into a cache, but not to decide what to write. Your keys do not get ClientOptions::key_prefix. In a cluster, they
   /// need a common hash tag.
   ///
-  /// It stores nothing, and takes one round trip and at most ClientOptions::call_timeout. Replies of 64 KiB or more
-  /// take a second round trip, and as long as their bytes keep coming. It fails with Errc::server_error if a command
-  /// fails, and throws as the overload for a guard does.
+  /// It stores nothing, and takes one round trip and at most ClientOptions::call_timeout. Commands or replies of 64 KiB
+  /// or more take as long as their bytes need, and such replies a second round trip. It fails with Errc::server_error
+  /// if a command fails, and throws as the overload for a guard does.
   Result<Replies> read(const Commands&, const std::stop_token& = {}) const;
   /// Runs commands that only read, in one atomic step at the leases' server, and only if all leases of the guard are
   /// still held there. Fails with Errc::lost otherwise, and with Errc::server_error if a command fails.
@@ -268,8 +268,8 @@ class REDLEASE_EXPORT Client {
   /// If a newer version of redlease has used the name, the call fails with Errc::not_a_lease too. BreakMode::force then
   /// deletes that version's record of the last grant, with its fence.
   ///
-  /// A server refuses the break once ClientOptions::call_timeout has passed. After Errc::unknown_outcome, the break may
-  /// have run and the lease may have its next holder, so inspect it before you break it again.
+  /// A server refuses the break once ClientOptions::call_timeout has passed. After Errc::unknown_outcome, which is
+  /// final, the break may have run and the lease may have its next holder, so inspect it before you break it again.
   Result<bool> break_lease(const LeaseKey&, BreakMode = BreakMode::leases_only) const;
   /// Takes the lease only from the holder with this LeaseInfo::Holder::fence, and returns whether there was such a
   /// holder. Other readers, or other holders of a semaphore, keep their leases. A quorum fails with Errc::unsupported.

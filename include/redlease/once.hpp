@@ -39,9 +39,9 @@ struct OnceOptions {
   /// tenth of `period`.
   std::optional<Millis> retry_delay{};
   /// How long the server remembers a result; longer than a period, and at most 3,650 days. By default ten periods and
-  /// at least a day, or 400 days with `period_id`. A run without a result may be hanging, so it is remembered for at
-  /// least 400 days. With `period_id`, the value may also be `forever`: then no record of the job expires, not even one
-  /// that was stored with another retention.
+  /// at least a day, or 400 days with `period_id`, where each call starts this time anew. A run without a result may be
+  /// hanging, so it is remembered for at least 400 days. With `period_id`, the value may also be `forever`: then no
+  /// record of the job expires, not even one that was stored with another retention.
   std::optional<Millis> retention{};
 };
 

@@ -166,7 +166,7 @@ struct REDLEASE_ABI_TAG ClientOptions {
   /// keep it: Clients with different prefixes do not exclude each other, and share no job records or fenced values.
   ///
   /// What editors and env files add is refused: a carriage return, a byte order mark, white space at either end,
-  /// enclosing quotes, and a comment as in `billing: # ours`.
+  /// enclosing quotes, and a comment as in `billing: # ours` or `billing:#ours`.
   std::string key_prefix{};
   /// By what fraction the clocks of client and server may differ in speed; at least 0, and below 0.5. The holder counts
   /// its lease as ended ttl * drift + 2 ms before the server does.

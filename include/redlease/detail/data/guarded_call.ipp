@@ -200,9 +200,10 @@ GuardedCall::Next GuardedCall::on_failed_command(const GuardedReply& reply) {
     const std::vector<std::string>& command = commands_[position - 1];
     std::vector<std::string_view> keys;
     (void)check_command(command, /*in_cluster=*/false, keys);
-    error.detail += fmt::format(" (command {}, {}, has failed{}). That command has {}", position,
-                                printable(command.front()), use_.is_write ? ", and those before it have run" : "",
-                                keys.empty() ? "no key" : "the key " + quoted_key(keys.front()));
+    const std::string_view earlier = use_.is_write && position > 1 ? ", and those before it have run" : "";
+    error.detail +=
+        fmt::format(" (command {}, {}, has failed{}). That command has {}", position, printable(command.front()),
+                    earlier, keys.empty() ? "no key" : "the key " + quoted_key(keys.front()));
   }
   // The script checks the permissions for the later commands of a write beforehand, wherever the server can tell them.
   const bool has_changed_nothing = !use_.is_write || position == 1;
