@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <ranges>
+#include <utility>
 
 #include "history.hpp"
 #include "redlease/detail/base/helper_names.hpp"
@@ -81,6 +82,18 @@ void DataCheck::end_write(Write& write, const Result<Replies>& result) const {
   if (!result.has_value()) return;
   if (!std::ranges::contains(write.replies, result.value().at(0).integer()))
     report_write(write, "has a reply that no server has given");
+  check_is_replicated(write);
+}
+
+// A write that lacks its acks is lost only if a failover follows at once, so we look at the replicas directly.
+void DataCheck::check_is_replicated(const Write& write) const {
+  if (scenario_.acks == 0 || checker_.availability.applies_since(write.begin)) return;
+  const auto has_write = [&](Node* replica) {
+    const Entry* const log = replica->redis().find(log_key(write.name));
+    return log != nullptr && log->text.contains(write.entry);
+  };
+  const auto copies = std::ranges::count_if(servers_.replicas(servers_.shard_of(write.name)), has_write);
+  if (std::cmp_less(copies, scenario_.acks)) report_write(write, "counts as done before its replicas have it");
 }
 
 void DataCheck::expect_deletion(const Write& write) const {

@@ -65,6 +65,7 @@ class DataCheck {
   const Write* last_confirmed(const std::string& name, Duration before) const;
   void on_run(const Node&, std::string_view log);
   void check_basis(const Write&, std::string_view log_before) const;
+  void check_is_replicated(const Write&) const;
   void check_is_kept(const Write&, std::string_view log) const;
   bool may_be_rolled_back(const Write&) const;
 
