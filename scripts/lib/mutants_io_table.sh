@@ -1357,6 +1357,10 @@ simulated 'write: a holder can write' lua/lib/lease_checks.lua 's/if meta and no
 simulated 'write: a repeat does not run again' lua/data/write.lua 's/^  if recorded then/  if false then/'
 simulated 'write: a record expires' lua/data/write.lua "s/cmsgpack.pack(outcome, size), 'PX', ttl_ms/cmsgpack.pack(outcome, size)/"
 simulated 'write: a record stays while a copy may arrive' data/write_status.hpp 's/ && !has_stray_copy_; }/; }/'
+simulated 'write: one without an answer is in doubt' data/guarded_call.ipp '/if (use_.is_write && reply.is_in_doubt)/d'
+simulated 'write: a cancelled update does not call its function' data/async_update.ipp 's/if (data_->stop.stop_requested())/if (false)/'
+simulated 'leftover: the record of an answered write is deleted' background/answered_records.ipp '/co_await backend_.delete_records/d'
+simulated 'leftover: the write of update releases its lease' lua/lib/release_after_write.lua "s/is_simple and redis.pcall('DEL', key) == 1/is_simple/"
 simulated 'write: an unknown outcome gives the lease up' data/guarded_call.ipp '/^  leases_->give_up();/d'
 simulated 'write: it needs its acks' backend/redis/redis_guarded.ipp 's/if (config_.acks > 0 && /if (false \&\& /'
 simulated 'fenced_set: a late write does not replace a later one' lua/fenced/set.lua '/if last_sequence > /d'

@@ -116,6 +116,18 @@ TEST_F(AsyncUpdate, ExceptionGoesToTheHandlerAndReleasesTheLease) {
   EXPECT_FALSE(data.exists("count"));
 }
 
+TEST_F(AsyncUpdate, OnLostIsNotCalledAfterItsFunctionHasThrown) {
+  const auto lose_and_throw = [&](const Replies&, const LeaseGuard& guard) -> Commands {
+    data.del("lock");
+    caller.leases->write(guard, {{"INCR", "count"}}, [](const Result<Replies>&) {});
+    throw std::range_error("no");
+  };
+  start(lose_and_throw, {.on_lost = [](LossCause) { ADD_FAILURE() << "what it refers to may be gone by now"; }});
+  EXPECT_EQ(code_of(await()), Errc::cancelled);
+  std::this_thread::sleep_for(2s);
+  EXPECT_FALSE(data.exists("count"));
+}
+
 TEST_F(AsyncUpdate, ResultOfACancellationIsTrueWheneverItComes) {
   proxy.delay(10ms);
   std::set<std::error_code> seen;

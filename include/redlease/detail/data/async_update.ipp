@@ -101,9 +101,11 @@ class AsyncUpdate final : public Receiver<GuardResult>,
       waive_min_hold(guard);
       return ended_early("it was cancelled before its function was called");
     }
+    Commands writes;
     arm_on_lost(true);
-    Commands writes = decide(data_->old.replies, guard);
+    const std::exception_ptr exception = exception_of([&] { writes = decide(data_->old.replies, guard); });
     arm_on_lost(false);  // the result tells of a later loss, and may have been delivered before on_lost would run
+    if (exception) std::rethrow_exception(exception);
     if (writes.empty()) return Replies();
     if (aborted_.stop_requested()) return ended_early("its AsyncClient or AsioClient was destroyed");
     start_write(std::make_shared<LastWrite>(data_, std::move(guard), std::move(writes)));
