@@ -201,7 +201,7 @@ TEST(ClientOptions, ClientCertificateAndKeyComeTogether) {
 TEST(ClientOptions, TlsIsTheLastMember) {
   const ClientOptions options;
   const auto& [name, key_prefix, drift, quarantine, acks, observer, clock, fence_retention, credentials, call_timeout,
-               store, last] = options;
+               retry_timeout, store, last] = options;
   EXPECT_EQ(static_cast<const void*>(&last), &options.tls);
 }
 
