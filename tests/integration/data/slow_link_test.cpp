@@ -93,10 +93,11 @@ TEST_F(SlowLink, FurtherLargeWritesDoNotKeepADeadConnectionAlive) {
 TEST_F(SlowLink, ReadOfAnUpdateMayTakeLongerThanAnOpTimeout) {
   data.set("value", std::string(60'000, 'a'));
   limit_to(40'000);
+  const std::uint64_t before = bytes_moved();
   const auto count = [](const Replies& old) -> Commands { return {{"SET", "size", old[0].text().size()}}; };
   EXPECT_EQ(code_of(client.update("lock", {{"GET", "value"}}, count)), std::error_code());
   EXPECT_EQ(data.get("size"), "60000");
-  EXPECT_LT(bytes_moved(), 100'000U);
+  EXPECT_LT(bytes_moved() - before, 100'000U);
 }
 
 TEST_F(SlowLink, RepeatGetsRepliesOfAnySize) {
