@@ -2,6 +2,7 @@
 #include "redlease/detail/lease/async_acquire.ipp"
 #include "redlease/detail/lease/async_release.ipp"
 #include "redlease/detail/lease/busy_error.ipp"
+#include "redlease/detail/lease/call_queue.ipp"
 #include "redlease/detail/lease/client.ipp"
 #include "redlease/detail/lease/core.ipp"
 #include "redlease/detail/lease/fenced.ipp"

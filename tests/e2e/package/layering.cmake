@@ -28,7 +28,7 @@ set(tool_view base input leases)
 set(tool_doctor base input leases view)
 set(tool_commands base input process leases view doctor)
 set(tool_main ${tool_commands} commands)
-set(private_tool "^src/cli/(doctor/|commands/(once\\.hpp|wait\\.cpp)|input/(input_file|server_url|settings)\\.cpp|leases/(servers|lease_scan)\\.|base/text\\.hpp)")
+set(private_tool "^src/cli/(doctor/|commands/(once\\.hpp|wait\\.cpp)|input/(input_file|password_scope|server_url|settings)\\.cpp|leases/(servers|lease_scan)\\.|base/text\\.hpp)")
 
 function(layer_of header out) # `header` is a path below include/
   cmake_path(GET header STEM name)

@@ -54,7 +54,7 @@ TEST(Format, ErrorCodesPrintTheirNames) {
   expect_names(Errc::busy,
                "busy unknown_outcome lost timed_out cancelled resolve_failed connect_failed connection_closed "
                "tls_failed denied not_ready not_a_lease no_quorum too_few_acks unsupported server_error bad_reply "
-               "overloaded command_failed unconfirmed");
+               "overloaded command_failed unconfirmed key_expired");
 }
 
 TEST(Format, EventKindsAndLevelsPrintTheirNames) {

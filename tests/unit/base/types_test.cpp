@@ -50,9 +50,11 @@ TEST(LeaseKey, KeyRejectsEmptyNullAndOverlongNames) {
 }
 
 TEST(LeaseKey, KeyRejectsNamesThatCouldBeHelperKeys) {
-  for (const auto* name : {"lease:meta", "x:lease:queue", "x:{x}lease:seen", "x:{x}lease:once"}) {
-    EXPECT_NE(refusal(name).find("must not end in lease:meta, lease:queue, lease:seen or lease:once"),
-              std::string::npos)
+  for (const auto* name :
+       {"lease:meta", "x:lease:queue", "x:{x}lease:seen", "x:{x}lease:once", "x.lease:write-record"}) {
+    EXPECT_NE(
+        refusal(name).find("must not end in lease:meta, lease:queue, lease:seen, lease:once or .lease:write-record"),
+        std::string::npos)
         << name;
   }
   EXPECT_NE(refusal("a\nlease:meta").find("\"a\\x0alease:meta\""), std::string::npos) << "one line for a log";

@@ -6,9 +6,12 @@
 #include <initializer_list>
 #include <string_view>
 
+#include "redlease/export.hpp"
+
 namespace redlease::inline v0::detail {
 
 // Returns the SHA-1 of the parts' concatenation in lower-case hexadecimal digits, as a script's redis.sha1hex does.
-std::array<char, 40> sha1_hex(std::initializer_list<std::string_view> parts) noexcept;
+// The tool uses it too.
+REDLEASE_EXPORT std::array<char, 40> sha1_hex(std::initializer_list<std::string_view> parts) noexcept;
 
 }  // namespace redlease::inline v0::detail

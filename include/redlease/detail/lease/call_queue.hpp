@@ -24,10 +24,7 @@ class CallQueue {
     }
 
     // Waits until no earlier place is left, the deadline passes or a stop is requested.
-    Task<void> await_turn(Loop& loop, const Cancellation& cancellation) {
-      Broadcast::Listener changed(loop, is_first_);
-      while (!has_turn() && !loop.expired(cancellation)) co_await changed.wait(cancellation);
-    }
+    Task<void> await_turn(Loop&, const Cancellation&);
 
    private:
     bool has_turn() const noexcept {
