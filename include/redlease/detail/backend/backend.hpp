@@ -96,7 +96,7 @@ class Backend {
   // for the replicas. Call this and the next only if the backend supports guarded calls, and is not in this process.
   virtual Task<GuardedReply> run_guarded(const GuardedRequest&, const Cancellation&, Deadline give_up_at);
   // Tries once to delete these records of writes, which are all at one server.
-  virtual Task<void> delete_records(std::span<const std::string> /*keys*/, Deadline /*wait_until*/) { co_return; }
+  virtual Task<void> delete_records(std::span<const std::string> keys, Deadline wait_until);
 
   // These return why the backend cannot grant this kind of lease (exclusive, semaphore or reader), or cannot store the
   // record of a job's last run. An empty text means that the backend supports it.

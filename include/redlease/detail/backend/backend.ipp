@@ -70,6 +70,8 @@ Task<GuardedReply> Backend::run_guarded(const GuardedRequest&, const Cancellatio
   co_return GuardedReply{.error = {Errc::unsupported, std::string(why_guarded_calls_unsupported())}};
 }
 
+Task<void> Backend::delete_records(std::span<const std::string>, Deadline) { co_return; }
+
 Task<void> Backend::wait_out_break(const Cancellation& cancellation) {
   if (cancellation.deadline != Deadline::max()) co_await loop_.sleep_until(cancellation.deadline, cancellation);
 }
