@@ -151,9 +151,11 @@ class Incrementers {
                             lane.cancel.get_token(), on_result);
     };
     for (Lane& lane : lanes) start(lane);
-    for (std::mt19937 random(1); running > 0; caller.loop.run_one()) {
+    std::mt19937 random(1);
+    while (running > 0) {
       if (random() % 200 == 0) lanes[random() % lanes.size()].cancel.request_stop();
       if (!stop.stop_requested()) keep_pace(async_updates_);
+      caller.loop.run_one();
     }
   }
 

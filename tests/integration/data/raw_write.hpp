@@ -29,7 +29,8 @@ struct RawWrite {
     detail::encode_guarded(out, request, /*retention=*/{});
     RawReader reader;
     reader.feed(bytes);
-    for (const RawReply& word : reader.next().value().elements) words.push_back(word.text);
+    const RawReply command = reader.next().value();
+    for (const RawReply& word : command.elements) words.push_back(word.text);
   }
 
   std::vector<std::string> words;

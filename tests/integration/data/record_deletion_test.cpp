@@ -20,7 +20,7 @@ class RecordDeletion : public ::testing::Test {
   Result<Replies> add_one(const std::string& name) {
     return client->update(name, {{"GET", "count"}}, add_one_to_count);
   }
-  std::size_t records() { return std::ranges::count_if(data.keys(), is_record); }
+  std::size_t records() { return static_cast<std::size_t>(std::ranges::count_if(data.keys(), is_record)); }
 
   RedisServer server;
   RawClient data{server.url()};
