@@ -189,7 +189,7 @@ TEST_F(LockDelay, NoneAfterAHolderWithoutAFenceThatHadWaited) {
     sleep_for(first_hold);
     Deadline crashed_at{};
     const std::jthread holder = start([&] {
-      Lease lease = brief.acquire<Lease>(name, {.ttl = 2s, .wait = 1min, .fenced = false});
+      auto lease = brief.acquire<Lease>(name, {.ttl = 2s, .wait = 1min, .fenced = false});
       for (int i = 0; i < 20; ++i) {
         sleep_for(500ms);
         EXPECT_EQ(lease.renew(), RenewOutcome::renewed);

@@ -49,6 +49,8 @@ struct Process {
   const MachineDelay delay{Millis(1)};
 };
 
+// NOLINTBEGIN(bugprone-derived-method-shadowing-base-method): a template calls these members in place of the guard's
+
 // Adapts an AsyncGuard to the interface of a LeaseGuard, so that Player::hold_and_release() can use either.
 class AsyncHolding : public AsyncGuard {
  public:
@@ -86,6 +88,8 @@ class QueuedHolding : public LeaseGuard {
  private:
   std::optional<LossCause> loss_;
 };
+
+// NOLINTEND(bugprone-derived-method-shadowing-base-method)
 
 // One contender, which runs on one thread.
 class Player {
