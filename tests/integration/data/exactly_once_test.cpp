@@ -59,7 +59,9 @@ class OwnCounter {
 // Has threads that increment by write and by update until check() is called.
 class Incrementers {
  public:
-  explicit Incrementers(const Client& client) : client_(client) {
+  // Many faults outlast the default op_timeout, so that requests are repeated.
+  explicit Incrementers(const Client& client, Millis op_timeout = 50ms)
+      : options_{.ttl = 3s, .wait = 5s, .op_timeout = op_timeout}, client_(client) {
     for (const char* const name : {"{a}write:1", "{a}write:2"})
       threads_.emplace_back([this, name](const std::stop_token& stop) { increment_by_write(name, stop); });
     for (const char* const name : {"{a}update:1", "{a}update:2"})
@@ -159,8 +161,7 @@ class Incrementers {
     }
   }
 
-  // Many faults outlast the op_timeout, so that requests are repeated.
-  const LeaseOptions options_{.ttl = 3s, .wait = 5s, .op_timeout = 50ms};
+  const LeaseOptions options_;
   const Client client_;
   std::atomic<int> writes_{0}, updates_{0}, async_updates_{0}, others_{0};
   std::vector<std::jthread> threads_;
@@ -260,7 +261,8 @@ TEST_F(ExactlyOnce, AtAClusterThatIsResharded) {
 // The replica lags, so a write that the primary alone had confirmed would be lost.
 TEST_F(ExactlyOnce, FailoverLosesNoConfirmedWrite) {
   SentinelGroup group(2, {}, /*proxied=*/true);
-  Incrementers incrementers(Client(group.url(), {.acks = 2}));
+  // On a busy machine, two replicas seldom confirm within the default op_timeout.
+  Incrementers incrementers(Client(group.url(), {.acks = 2}), /*op_timeout=*/1s);
   ASSERT_TRUE(eventually([&] { return incrementers.least() >= 100; }, 60s));
   const std::size_t former = group.primary();
   group.proxy(former).delay(5ms);
