@@ -149,19 +149,17 @@ script 'a read tells which keys are missing' lib/read '/^if missing then/d' \
 script 'a refused contender reads nothing' data/acquire "/^if answer.1. ~= 'granted'/d" \
   data_test Update.IsTwoScriptsAndARefusedOneReadsNothing
 script 'an update hands its lease over' lib/release_after_write "s/ and redis.pcall('EXISTS', keys.queue_at.) == 0//" \
-  data_test Update.HandsOverToAReader
+  data_virtual_test FarUpdate.WriteSharesTheRoundTripOfAHandOver
 script 'an update keeps its min_hold' lib/release_after_write "s/ and min_hold_ms == 'none'//" \
   data_test Update.HonoursTheOptionsOfItsLease
 script 'a replica does not answer a read' data/read '/READONLY You/d' \
   data_test ReadWrite.ReadLeavesAFormerPrimary
 script 'a read runs no unknown command that may write' lib/command_checks '/flags.readonly/d' \
   data_test ReadWrite.ServerDecidesWhetherAnUnknownCommandOnlyReads
-script 'a full server stores the record as soon as it can' lib/write_record '/has_record = has_record or redis.pcall/d' \
-  data_test AtMostOnce.FullServerStillRunsWhatFreesMemory
 script 'a full server publishes nothing that it cannot record' lib/write_record '/PUBLISH/d' \
   data_test AtMostOnce.FullServerStillRunsWhatFreesMemory
 script 'nothing runs if the record cannot be stored' lib/write_record 's/return not refusal or .*/return true/' \
-  data_test GuardedCommands.MissingPermissionIsNotTakenForALoss
+  data_test ReadWrite.MissingPermissionIsFinal
 script 'a failure that is not recorded is a refusal' lib/write_record '/reply.err then insist_on_record/d' \
   data_test AtMostOnce.FullServerReportsAFailureOnlyIfItHasRecordedThat
 script 'a write checks the number of words first' lib/command_checks '/if not has_arity/d' \

@@ -91,8 +91,8 @@ TEST_F(FarUpdate, WriteSharesTheRoundTripOfAHandOver) {
   };
   proxy.delay(round_trip / 2);
   client.update("lock", {{"GET", "count"}}, decide).value();
-  EXPECT_EQ((LeaseClock::now() - decided_at) / round_trip, 1);
   EXPECT_EQ(seen.get(), Replies{"1"});
+  EXPECT_EQ((LeaseClock::now() - decided_at) / round_trip, 1);
 }
 
 TEST_F(FarUpdate, SlowFunctionKeepsItsLease) {
