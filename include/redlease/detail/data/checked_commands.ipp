@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
 #include <stdexcept>
 #include <utility>
 
@@ -127,10 +128,10 @@ void CheckedCommands::check_slots() const {
 std::vector<std::string_view> CheckedCommands::found_keys(const GuardedReply& reply) const {
   std::vector<std::string_view> found;
   std::string_view missing = reply.text;
+  std::optional<std::size_t> next_missing = number_in<std::size_t>(take_word(missing));
   for (std::size_t i = 0; i < watched_count_; ++i) {
-    const std::string_view next = missing.substr(0, missing.find(' '));
-    if (number_in<std::size_t>(next) == i + 1) {
-      missing.remove_prefix(std::min(next.size() + 1, missing.size()));
+    if (next_missing == i + 1) {
+      next_missing = number_in<std::size_t>(take_word(missing));
     } else {
       found.push_back(keys_[i]);
     }

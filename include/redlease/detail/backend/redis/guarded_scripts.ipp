@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <ranges>
 #include <string>
 #include <utility>
 #include <vector>
@@ -16,6 +15,7 @@
 #include "redlease/detail/backend/redis/scripts.hpp"
 #include "redlease/detail/base/assertion.hpp"
 #include "redlease/detail/base/key_names.hpp"
+#include "redlease/detail/base/number.hpp"
 #include "redlease/detail/resp/server_errors.hpp"
 
 namespace redlease::inline v0::detail {
@@ -24,7 +24,8 @@ namespace {
 // The keys and arguments of one call of a script.
 class ScriptWords {
  public:
-  // No request needs more than eight words of its own, and seven for each lease, or more than 16 of an acquire.
+  // Besides its commands, a request has at most eight words, and seven more for each lease. An acquire that is sent
+  // with it adds at most 16 arguments.
   explicit ScriptWords(const GuardedRequest& request) {
     const std::size_t more = 8 + 7 * request.leases.size();
     owned_.reserve(more);
@@ -179,7 +180,8 @@ void encode_guarded(Encoder& out, const GuardedRequest& request, Millis retentio
   ScriptWords words(request);
   words.add(request);
   if (GuardedWrite* const write = request.write) {
-    // If the server has not told its time, it refuses the write, and that reply tells it.
+    // If the server's time is not known yet, the deadline is 0. The server then refuses the write, and its reply has
+    // the time for the next attempt.
     if (!write->deadline) write->deadline = Millis(out.not_after(write->give_up_at).value_or(0) / 1'000);
     add_releases(words, write->releases, retention);
     words.add_number(*write->deadline);
@@ -216,9 +218,8 @@ GuardedReply decode_guarded(Response& response, const GuardedRequest& request) {
   answer.is_in_doubt = response.resent;
   if (request.write == nullptr) return answer;
 
-  for (const auto word : std::views::split(response.reply.items[note_at].text, ' ')) {
-    if (!word.empty()) answer.released.push_back(released_by_word(std::string_view(word)));
-  }
+  std::string_view releases = response.reply.items[note_at].text;
+  while (!releases.empty()) answer.released.push_back(released_by_word(take_word(releases)));
   if (answer.released.size() != request.leases.size()) answer.released.clear();
   return answer;
 }
