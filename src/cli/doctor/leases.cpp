@@ -159,7 +159,7 @@ Verdict update(Probe& probe) {
   const Error& error = written.error();
   const std::string found = "update: " + user_message(error);
   if (stop.stop_requested() || is_inconclusive(error) || error.code == Errc::busy) return unknown(found);
-  return warn(found, "read, write, update and if_held fail on this server; leases are not affected",
+  return warn(found, "read, write and update fail on this server; leases are not affected",
               fmt::format("{}; if you use none of these calls, add --accept lease.update", checks_to_see(error.code)));
 }
 
