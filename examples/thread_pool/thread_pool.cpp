@@ -1,5 +1,6 @@
 // Eight threads make thumbnails in a folder that several machines share. Each picture is rendered once, by the thread
-// that gets its lease first. All threads use one Client.
+// that gets its lease first. All threads use one Client. If a lease is lost, two machines may render the same picture.
+// Where that would do harm, check the fence.
 #include <atomic>
 #include <chrono>
 #include <cstdio>

@@ -147,7 +147,8 @@ class REDLEASE_EXPORT Observer {
 /// Thread-safe. Copies of a Logger share their sink and their counts.
 class REDLEASE_EXPORT Logger final : public Observer {
  public:
-  /// How much an event matters.
+  /// How much an event matters. A standby's wait that runs out is only `info`, and so is a cancelled call unless it
+  /// leaves a write in doubt. The failed release of a lost lease is `debug`.
   enum class Level : std::uint8_t {
     debug,    ///< renewals, waits, connections and withdrawals that went well, a wait's repeated busy, and run_skipped
     info,     ///< acquired, busy, released, abandoned, run_succeeded, and a connection that ends an outage

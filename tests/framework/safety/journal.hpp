@@ -54,7 +54,7 @@ class Journal {
   TestFd file_;
 };
 
-/// Merges all journals in `folder` into one history in Jepsen's format (see docs/internals/verification.md). Each key
+/// Merges all journals in `folder` into one history in Jepsen's format (see scripts/chaos). Each key
 /// is prefixed with the file name of its journal. Throws std::runtime_error if `file` cannot be written.
 void write_history(const std::string& folder, const std::string& file);
 

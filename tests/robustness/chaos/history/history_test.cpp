@@ -26,7 +26,7 @@ struct Event {
   std::int64_t time{};
 };
 
-// Parses a history file. Fails the test if a line does not have the format described in docs/internals/verification.md.
+// Parses a history file. Fails the test if a line does not have the format described in scripts/chaos.
 std::vector<Event> read(const std::string& file) {
   const std::regex form(
       R"re(\{:process (\d+), :type :(invoke|ok|fail|info), :f :(acquire|release)(, :lost true)?, :key "([^" ]+)", )re"
