@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <stdexcept>
 #include <string>
+#include <thread>
 
 #ifdef REDLEASE_WALL_CLOCK_SHIM
 #include "preload.hpp"
@@ -41,6 +42,7 @@ class WallClock {
   void set_ahead(std::chrono::microseconds ahead) {
     if (ahead_ == nullptr) throw std::runtime_error("the file wall-clock in the server's folder cannot be used");
     ahead_->store(ahead.count());
+    std::this_thread::sleep_for(std::chrono::milliseconds(2));  // Valkey 9.2 reads the wall clock only once in 1 ms.
   }
 #endif
 

@@ -36,9 +36,12 @@ TEST_F(TlsAdvice, PlainUrlToTlsPortSuggestsRediss) {
   }
 }
 
-// A plain Redis server does not answer a TLS handshake, but neither does a TLS server that hangs.
+// A plain Redis server does not answer a TLS handshake, but neither does a TLS server that hangs. Valkey 9.2 does
+// answer with an error, so the server is paused.
 TEST_F(TlsAdvice, SilenceQuestionsThePortButDoesNotAdviseAgainstEncryption) {
-  const std::string plain = "127.0.0.1:" + std::to_string(shared_server().port());
+  RedisServer silent;
+  silent.pause();
+  const std::string plain = "127.0.0.1:" + std::to_string(silent.port());
   // The CA file is given only because the system's certificates would take long to load.
   Client client("rediss://" + plain, {.tls = {.ca_file = ca_.cert_file}});
   const Error error = error_of(client.try_acquire<Lease>(key, with_op_timeout(3s)));
