@@ -120,13 +120,19 @@ std::string TestCluster::url(std::size_t first) const {
 std::size_t TestCluster::owner(const std::string& key, std::size_t asked) {
   RawClient node(nodes_[asked].unix_url());
   const long long slot = detail::slot_of(key);
-  for (const RawReply& range : node.command({"CLUSTER", "SLOTS"}).elements) {
-    if (slot < range.elements.at(0).integer || slot > range.elements.at(1).integer) continue;
-    for (std::size_t i = 0; i < nodes_.size(); ++i) {
-      if (range.elements.at(2).elements.at(1).integer == plain_port(i)) return i;
+  std::size_t found = 0;
+  const auto is_listed = [&] {
+    for (const RawReply& range : node.command({"CLUSTER", "SLOTS"}).elements) {
+      if (slot < range.elements.at(0).integer || slot > range.elements.at(1).integer) continue;
+      for (found = 0; found < nodes_.size(); ++found) {
+        if (range.elements.at(2).elements.at(1).integer == plain_port(found)) return true;
+      }
     }
-  }
-  throw std::runtime_error("no node has the slot");
+    return false;
+  };
+  // During a failover, a node may list no owner for a moment.
+  if (!eventually(is_listed, cluster_timeout)) throw std::runtime_error("no node has the slot");
+  return found;
 }
 
 void TestCluster::fail_over(std::size_t replica) {
