@@ -52,9 +52,16 @@ if(NOT CMAKE_SYSTEM_NAME STREQUAL "Linux")
 endif()
 
 if(PROJECT_IS_TOP_LEVEL)
-  set(CMAKE_UNITY_BUILD_BATCH_SIZE 24 CACHE STRING "Sources in a group")
+  # For each source alone, the compiler would mostly read the same headers and instantiate the same templates again. So sources are
+  # compiled in groups, unless the user has chosen otherwise.
+  if(NOT DEFINED CMAKE_UNITY_BUILD)
+    set(CMAKE_UNITY_BUILD ON)
+  endif()
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 32 CACHE STRING "Sources in a group")
   # By default g++ collects its garbage from 128 MB on, which costs a tenth of its time.
   add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=524288>)
+  # Without optimization, it would compile a function for each use of std::move and its like with another type.
+  add_compile_options($<$<CXX_COMPILER_ID:GNU>:-ffold-simple-inlines>)
 endif()
 
 find_package(Threads REQUIRED)
@@ -95,10 +102,10 @@ include(cmake/embed_lua.cmake)
 
 add_library(redlease)
 add_library(redlease::redlease ALIAS redlease)
-# There is one source file for each layer. The largest come first, so that a parallel build does not end by waiting for one.
+# There is one source file for each layer. They make two groups of about the same size: the upper layers, and the lower ones.
 target_sources(redlease PRIVATE
-  src/lease.cpp src/resp.cpp src/redis.cpp src/quorum.cpp src/base.cpp src/route.cpp src/data.cpp src/background.cpp
-  src/backend.cpp src/io.cpp src/plan.cpp src/os.cpp)
+  src/data.cpp src/lease.cpp src/background.cpp src/backend.cpp src/quorum.cpp src/plan.cpp
+  src/redis.cpp src/route.cpp src/resp.cpp src/io.cpp src/base.cpp src/os.cpp)
 target_include_directories(redlease PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 target_compile_features(redlease PUBLIC cxx_std_23)
 # hiredis comes first, because the include folder of fmt or OpenSSL may have the headers of another hiredis.
@@ -108,6 +115,7 @@ target_link_libraries(redlease PRIVATE $<BUILD_INTERFACE:fmt::fmt> $<INSTALL_INT
 target_link_libraries(redlease PRIVATE ${tls_libraries} PUBLIC Threads::Threads)
 target_compile_definitions(redlease PRIVATE ${tls_definitions} INTERFACE REDLEASE_LIBRARY)
 set_target_properties(redlease PROPERTIES
+  UNITY_BUILD_BATCH_SIZE 6
   CXX_EXTENSIONS OFF
   POSITION_INDEPENDENT_CODE ON
   CXX_VISIBILITY_PRESET hidden
@@ -134,10 +142,11 @@ target_compile_definitions(redlease_source PUBLIC ${tls_definitions} $<$<BOOL:${
 target_link_libraries(redlease_source PUBLIC hiredis::hiredis fmt::fmt ${tls_libraries} Threads::Threads)
 set_target_properties(redlease_source PROPERTIES POSITION_INDEPENDENT_CODE ON EXPORT_COMPILE_COMMANDS OFF)
 
-# The tool and the tests consist of many small files, for which the compiler would mostly read the same headers again. So the
-# targets from here on are compiled in groups, unless the user has chosen otherwise.
-if(PROJECT_IS_TOP_LEVEL AND NOT DEFINED CMAKE_UNITY_BUILD)
-  set(CMAKE_UNITY_BUILD ON)
+# Code whose speed does not matter compiles twice as fast with -Og as with -O3. But flags that a user or a packager has chosen apply
+# to all code.
+set(light_optimization "")
+if(PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_FLAGS STREQUAL "" AND CMAKE_CXX_FLAGS_RELEASE STREQUAL "-O3 -DNDEBUG")
+  set(light_optimization $<$<CONFIG:Release>:-Og>)
 endif()
 
 if(CMAKE_SYSTEM_NAME STREQUAL "Linux")

@@ -15,9 +15,6 @@ get_target_property(sources redlease SOURCES)
 list(TRANSFORM sources PREPEND ${PROJECT_SOURCE_DIR}/)
 add_library(redlease_asan STATIC ${sources})
 target_include_directories(redlease_asan PRIVATE ${PROJECT_SOURCE_DIR}/include)
-# The library compiles three times as fast in one group as layer by layer. Separate layers normally shorten a rebuild, but here a
-# rebuild waits for the whole sanitized copy anyway. So the plain library is compiled in one group too.
-set_target_properties(redlease redlease_asan PROPERTIES UNITY_BUILD ON)
 target_compile_features(redlease_asan PRIVATE cxx_std_23)
 target_compile_options(redlease_asan PRIVATE -fsanitize=address -fno-omit-frame-pointer)
 target_link_libraries(redlease_asan PRIVATE fmt::fmt hiredis::hiredis OpenSSL::SSL Threads::Threads)

@@ -11,8 +11,8 @@ if(NOT CLI11_FOUND OR NOT nlohmann_json_FOUND)
   message(FATAL_ERROR "The redlease tool cannot be built: " ${needs} " REDLEASE_BUILD_TOOL=OFF leaves it out.")
 endif()
 
-# This library has all of the tool except main(), so that tests can link it too.
-add_library(redlease_tool_parts OBJECT
+# These layers handle each lease of a listing, of which there may be a million.
+add_library(redlease_tool_listing OBJECT
   base/exit_code.cpp
   base/flags.cpp
   base/glob.cpp
@@ -25,6 +25,27 @@ add_library(redlease_tool_parts OBJECT
   base/stop_on_signal.cpp
   base/table.cpp
   base/text.cpp
+  leases/changes.cpp
+  leases/follower.cpp
+  leases/holders.cpp
+  leases/job_status.cpp
+  leases/lease_order.cpp
+  leases/lease_scan.cpp
+  leases/release_retries.cpp
+  leases/servers.cpp
+  view/latencies.cpp
+  view/lease_json.cpp
+  view/lease_table.cpp
+  view/live_screen.cpp
+  view/out_file.cpp
+  view/progress.cpp
+  view/status_line.cpp
+  view/timeline.cpp
+  view/timeline_svg.cpp
+  view/watch_view.cpp)
+
+# This library gives all of the tool except main(), so that tests can link it too. Its own sources mostly wait.
+add_library(redlease_tool_parts STATIC
   commands/acquire.cpp
   commands/bench.cpp
   commands/break.cpp
@@ -37,6 +58,7 @@ add_library(redlease_tool_parts OBJECT
   commands/once.cpp
   commands/reset.cpp
   commands/run.cpp
+  commands/run_tool.cpp
   commands/show.cpp
   commands/trace.cpp
   commands/wait.cpp
@@ -72,14 +94,6 @@ add_library(redlease_tool_parts OBJECT
   input/settings.cpp
   input/suggestions.cpp
   input/usage_error.cpp
-  leases/changes.cpp
-  leases/follower.cpp
-  leases/holders.cpp
-  leases/job_status.cpp
-  leases/lease_order.cpp
-  leases/lease_scan.cpp
-  leases/release_retries.cpp
-  leases/servers.cpp
   process/command.cpp
   process/descendants.cpp
   process/events.cpp
@@ -89,23 +103,21 @@ add_library(redlease_tool_parts OBJECT
   process/supervisor.cpp
   process/terminal.cpp
   process/watchdog.cpp
-  process/witness.cpp
-  view/latencies.cpp
-  view/lease_json.cpp
-  view/lease_table.cpp
-  view/live_screen.cpp
-  view/out_file.cpp
-  view/progress.cpp
-  view/status_line.cpp
-  view/timeline.cpp
-  view/timeline_svg.cpp
-  view/watch_view.cpp)
-target_include_directories(redlease_tool_parts PUBLIC ${PROJECT_SOURCE_DIR}/src)
-target_link_libraries(redlease_tool_parts PUBLIC redlease::redlease CLI11::CLI11 fmt::fmt nlohmann_json::nlohmann_json)
+  process/witness.cpp)
+target_compile_options(redlease_tool_parts PRIVATE ${light_optimization})
+target_sources(redlease_tool_parts INTERFACE $<TARGET_OBJECTS:redlease_tool_listing>)
+
+foreach(target redlease_tool_listing redlease_tool_parts)
+  target_include_directories(${target} PUBLIC ${PROJECT_SOURCE_DIR}/src)
+  target_link_libraries(${target} PUBLIC redlease::redlease CLI11::CLI11 fmt::fmt nlohmann_json::nlohmann_json)
+  # Each is one group, since CLI11 and nlohmann_json are slow to compile. Neither has to wait for the library.
+  set_target_properties(${target} PROPERTIES UNITY_BUILD_BATCH_SIZE 0 OPTIMIZE_DEPENDENCIES ON CXX_EXTENSIONS OFF)
+endforeach()
+
 add_executable(redlease_tool main.cpp)
-target_link_libraries(redlease_tool PRIVATE redlease_tool_parts)
-set_target_properties(redlease_tool redlease_tool_parts PROPERTIES CXX_EXTENSIONS OFF)
-set_target_properties(redlease_tool PROPERTIES OUTPUT_NAME redlease)
+# The linker keeps the first copy of an inline function that it sees, so the fully optimized code comes first.
+target_link_libraries(redlease_tool PRIVATE redlease::redlease redlease_tool_parts)
+set_target_properties(redlease_tool PROPERTIES OUTPUT_NAME redlease CXX_EXTENSIONS OFF)
 if(REDLEASE_INSTALL)
   install(TARGETS redlease_tool COMPONENT tool)
   install(FILES completions/redlease.bash RENAME redlease COMPONENT tool

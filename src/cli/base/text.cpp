@@ -57,6 +57,8 @@ std::string printable_json(std::string_view document) {
 }
 
 std::size_t columns_of(std::string_view text) noexcept {
+  // A long listing asks for the width of each cell several times, and nearly all are plain ASCII.
+  if (std::ranges::all_of(text, [](char c) { return c >= ' ' && c <= '~'; })) return text.size();
   std::size_t columns = 0;
   while (!text.empty()) {
     const Character character = first_character(text);

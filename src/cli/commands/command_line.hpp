@@ -1,5 +1,6 @@
 #pragma once
-// Parses the tool's command line with the CLI11 library. main() calls this once, before any other thread is started.
+// Parses the tool's command line with the CLI11 library. run_tool() calls this once, before any other thread is
+// started.
 #include <CLI/CLI.hpp>
 
 #include "cli/input/context.hpp"

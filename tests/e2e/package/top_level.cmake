@@ -81,6 +81,18 @@ expect_output("tool: +on\n.*tests: +off")
 file(READ ${WORK}/preset/compile_commands.json output)
 expect_no_output("-Werror|-DREDLEASE_ASSERTIONS")
 
+# Only the parts of the tool whose speed does not matter get less optimization, and only if nobody has chosen flags.
+string(REGEX MATCHALL " -Og [^\n]* -o [^ ]*" lightly_optimized "${output}")
+list(JOIN lightly_optimized "\n" output)
+expect_output("^[^\n]*/redlease_tool_parts\\.dir/[^\n]*$")
+file(WRITE ${WORK}/toolchain.cmake "set(CMAKE_CXX_FLAGS_RELEASE_INIT -O2)\n")
+foreach(flags -DCMAKE_CXX_FLAGS=-O2 -DCMAKE_CXX_FLAGS_RELEASE=-O2 -DCMAKE_TOOLCHAIN_FILE=${WORK}/toolchain.cmake)
+  file(REMOVE_RECURSE ${WORK}/flags)
+  configure(flags Release -S ${SOURCE} ${flags} -DCMAKE_EXPORT_COMPILE_COMMANDS=ON)
+  file(READ ${WORK}/flags/compile_commands.json output)
+  expect_no_output(" -Og ")
+endforeach()
+
 # An older standard library is refused at once, whichever compiler uses it.
 file(WRITE ${WORK}/older.hpp "#include <cstddef>\n#undef _GLIBCXX_RELEASE\n#define _GLIBCXX_RELEASE 15\n")
 execute_process(COMMAND ${CMAKE_COMMAND} -B ${WORK}/older -S ${SOURCE} "-DCMAKE_CXX_FLAGS=-include '${WORK}/older.hpp'"

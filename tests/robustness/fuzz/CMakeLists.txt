@@ -32,6 +32,8 @@ if(TARGET redlease_tool)
     # Compile only the tool's sources that parse the command line. The code that executes the commands is never called, so
     # fuzz_target() tells the linker to ignore its missing symbols.
     get_target_property(sources redlease_tool_parts SOURCES)
+    get_target_property(listing_sources redlease_tool_listing SOURCES)
+    list(PREPEND sources ${listing_sources})
     list(FILTER sources INCLUDE REGEX "^(base|commands|input)/|/doctor.cpp$")
     list(TRANSFORM sources PREPEND ${PROJECT_SOURCE_DIR}/src/cli/)
     add_library(redlease_tool_readers STATIC ${sources})
