@@ -8,6 +8,11 @@ endif()
 if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=thread")
   add_compile_options(-O0)
 endif()
+# The presets' -g1 gives backtraces their line numbers. In the tests themselves, only the reports of sanitizers need those, since a
+# failed check prints its own line.
+if(CMAKE_CXX_FLAGS_DEBUG STREQUAL "-g1" AND NOT REDLEASE_TEST_ASAN AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
+  add_compile_options(-g0)
+endif()
 find_package(GTest REQUIRED)
 if(NOT tls_libraries)
   message(FATAL_ERROR "redlease's tests need OpenSSL. Install it, or set REDLEASE_BUILD_TESTS=OFF.")

@@ -2,7 +2,7 @@
 
 # Builds all .cpp files of the current folder as GoogleTest tests, and adds its subfolders.
 #
-#   redlease_test([VIRTUAL_TIME file...] [MIXED file... REAL_TIME pattern...] [LEAVE_OUT file...]
+#   redlease_test([VIRTUAL_TIME file...] [MIXED file... REAL_TIME pattern...] [OPTIONAL file...] [LEAVE_OUT file...]
 #                 [ONE_PROCESS] [PROPERTIES name value...])
 #
 # The program is named after the folder: tests/e2e/tool/run gives tool_run_test. Tests in virtual time need a second program, such
@@ -10,11 +10,12 @@
 #
 #   VIRTUAL_TIME  All tests of these files run in virtual time. Builds that have none, as with ThreadSanitizer, leave them out.
 #   MIXED         The tests of these files run in virtual time too, except for those that match a pattern after REAL_TIME.
+#   OPTIONAL      These files have only optional tests (labels.cmake), so they are compiled only with REDLEASE_TEST_ALL.
 #   LEAVE_OUT     These files are not compiled into the programs.
 #   ONE_PROCESS   CTest runs the whole program as one test. That is for tests which share servers that take long to start.
 #   PROPERTIES    The tests get these CTest properties.
 function(redlease_test)
-  cmake_parse_arguments(PARSE_ARGV 0 arg ONE_PROCESS "" "VIRTUAL_TIME;MIXED;REAL_TIME;LEAVE_OUT;PROPERTIES")
+  cmake_parse_arguments(PARSE_ARGV 0 arg ONE_PROCESS "" "VIRTUAL_TIME;MIXED;REAL_TIME;OPTIONAL;LEAVE_OUT;PROPERTIES")
   if(arg_UNPARSED_ARGUMENTS OR (arg_MIXED AND NOT arg_REAL_TIME) OR (arg_REAL_TIME AND NOT arg_MIXED))
     message(FATAL_ERROR "The arguments of redlease_test() are not valid. See ${CMAKE_CURRENT_FUNCTION_LIST_FILE}.")
   endif()
@@ -22,6 +23,9 @@ function(redlease_test)
   string(REGEX MATCH "/(.*)" _ ${folder})
   string(REPLACE "/" "_" name ${CMAKE_MATCH_1})
 
+  if(NOT REDLEASE_TEST_ALL)
+    list(APPEND arg_LEAVE_OUT ${arg_OPTIONAL})
+  endif()
   file(GLOB real_files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cpp)
   list(REMOVE_ITEM real_files ${arg_VIRTUAL_TIME} ${arg_MIXED} ${arg_LEAVE_OUT})
   set(programs "")

@@ -6,6 +6,10 @@ if command -v ccache >/dev/null; then export CMAKE_CXX_COMPILER_LAUNCHER="${CMAK
 export CCACHE_SLOPPINESS="${CCACHE_SLOPPINESS:-pch_defines,time_macros}"
 # Otherwise ccache reuses a precompiled header after a change to a comment, and g++ then ignores that file's #pragma once.
 export CCACHE_COMMENTS=1
+# Otherwise ccache runs the preprocessor once more for each source that it does not know.
+export CCACHE_DEPEND=1
+# And it would read the large precompiled header for each.
+export CCACHE_INODECACHE=1
 
 # A test whose server is missing fails instead of being skipped.
 export REDLEASE_REQUIRE_SERVER=1

@@ -5,11 +5,12 @@ target_link_libraries(redlease_test_main PRIVATE redlease::under_test fmt::fmt G
 target_precompile_headers(redlease_test_main PRIVATE
   <fmt/format.h> <gtest/gtest.h> <redlease/redlease.hpp> <future> <map> <set> <sstream>
   <algorithm> <array> <atomic> <chrono> <condition_variable> <filesystem> <fstream> <functional> <memory> <mutex> <optional>
-  <random> <stop_token> <string> <string_view> <thread> <variant> <vector>)
+  <random> <stop_token> <string> <string_view> <thread> <variant> <vector> common_instances.hpp)
 
 # The fixtures and helpers that several folders of tests share. Each is compiled once.
 add_library(redlease_test_support STATIC
   clients/blocking_backend.cpp clients/spy.cpp
+  common_instances.cpp
   fixtures/leases.cpp
   process/children.cpp process/shared_page.cpp
   safety/aof_history.cpp safety/contest.cpp safety/journal.cpp
@@ -20,9 +21,11 @@ target_compile_definitions(redlease_test_support PUBLIC REDLEASE_SOURCE_DIR="${P
 target_link_libraries(redlease_test_support
   PUBLIC redlease::testing redlease::under_test fmt::fmt hiredis::hiredis OpenSSL::SSL OpenSSL::Crypto GTest::gtest)
 use_precompiled_header(redlease_test_support)
+set_source_files_properties(common_instances.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
 
 if(TARGET redlease_tool)
-  add_library(redlease_tool_support STATIC EXCLUDE_FROM_ALL tool/doctor.cpp tool/job_shell.cpp tool/terminal.cpp tool/tool.cpp)
+  add_library(redlease_tool_support STATIC EXCLUDE_FROM_ALL
+    tool/doctor.cpp tool/job_shell.cpp tool/json.cpp tool/terminal.cpp tool/tool.cpp)
   target_compile_definitions(redlease_tool_support PUBLIC REDLEASE_TOOL="$<TARGET_FILE:redlease_tool>")
   target_link_libraries(redlease_tool_support PUBLIC nlohmann_json::nlohmann_json)
   compile_as_test(redlease_tool_support)

@@ -11,6 +11,7 @@
 
 #include "framework/servers/raw_client.hpp"
 #include "framework/test_kit.hpp"
+#include "framework/tool/json.hpp"
 #include "redlease/clock.hpp"
 
 namespace redlease::inline v0 {

@@ -1,1 +1,1 @@
-redlease_test(VIRTUAL_TIME replaced_nodes_test.cpp slot_migration_test.cpp)
+redlease_test(VIRTUAL_TIME replaced_nodes_test.cpp slot_migration_test.cpp OPTIONAL address_test.cpp)

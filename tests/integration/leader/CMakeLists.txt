@@ -1,1 +1,1 @@
-redlease_test(VIRTUAL_TIME election_test.cpp)
+redlease_test(VIRTUAL_TIME election_test.cpp OPTIONAL hung_leader_test.cpp)

@@ -3,8 +3,9 @@ set(unsuitable "")
 if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=thread")
   list(APPEND unsuitable cut_connections_test.cpp)
 endif()
-# This test takes a long time, and builds with sanitizers are too slow for its short ttl.
-if(NOT REDLEASE_TEST_ALL OR CMAKE_CXX_FLAGS MATCHES "-fsanitize")
+# Builds with sanitizers are too slow for the short ttl of this test.
+if(CMAKE_CXX_FLAGS MATCHES "-fsanitize")
   list(APPEND unsuitable sentinel_contention_test.cpp)
 endif()
-redlease_test(LEAVE_OUT ${unsuitable})
+redlease_test(OPTIONAL cut_connections_test.cpp paused_processes_test.cpp power_cut_test.cpp sentinel_contention_test.cpp
+  LEAVE_OUT ${unsuitable})

@@ -1,5 +1,5 @@
 if(NOT TARGET redlease_tool)
   return()
 endif()
-redlease_test()
+redlease_test(OPTIONAL many_readers_test.cpp)
 target_link_libraries(tool_test PRIVATE redlease_tool_parts)

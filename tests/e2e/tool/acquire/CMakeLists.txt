@@ -1,1 +1,1 @@
-redlease_test()
+redlease_test(OPTIONAL wait_progress_test.cpp)

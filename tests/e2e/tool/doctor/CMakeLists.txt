@@ -1,1 +1,1 @@
-redlease_test()
+redlease_test(OPTIONAL misconfiguration_test.cpp unsafe_settings_test.cpp)

@@ -1,5 +1,5 @@
 add_compile_definitions(REDLEASE_WITHOUT_MAIN_THREAD="$<TARGET_FILE:without_main_thread>")
-redlease_test(LEAVE_OUT without_main_thread.cpp)
+redlease_test(OPTIONAL idle_cost_test.cpp LEAVE_OUT without_main_thread.cpp)
 
 add_executable(without_main_thread without_main_thread.cpp)
 # This replaces the libraries that the parent folder links to all programs.

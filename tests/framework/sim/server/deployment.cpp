@@ -8,6 +8,8 @@
 
 namespace redlease::sim {
 
+Deployment::~Deployment() = default;
+
 Deployment::Deployment(const Options& options) : topology_(options.topology), subnet_(options.subnet) {
   const bool cluster = topology_ == Topology::cluster, sentinel = topology_ == Topology::sentinel;
   shards_.resize(cluster || topology_ == Topology::quorum ? options.size : 1);

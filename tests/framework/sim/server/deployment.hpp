@@ -21,6 +21,7 @@ class Deployment {
     std::string subnet{"10.0.1."};      ///< a host's address is this prefix and a number from 1 up
   };
   explicit Deployment(const Options&);
+  ~Deployment();
   Deployment(const Deployment&) = delete;
   Deployment& operator=(const Deployment&) = delete;
 

@@ -1,3 +1,4 @@
 if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")  # sanitizers are too slow for the time limits of these tests
-  redlease_test(PROPERTIES PROCESSORS 3)  # so that few other tests run beside the contending processes
+  # Few other tests should run beside the contending processes.
+  redlease_test(OPTIONAL contention_test.cpp PROPERTIES PROCESSORS 3)
 endif()
