@@ -13,6 +13,7 @@ string(JOIN "|" label_long
   "/(Overload|Rotation)\\..*/quorum$|^QueueThreads\\.ManyNames|^HungNode\\.ClientEnds"
   "^Doctor(Deployments|Products|Replication|Quorum|Sentinel|UnsafeSettings)\\.|/DoctorDeployment\\.|/DoctorHealthyServer|^Doctor\\.Unresponsive"
   "^ToolRun\\.(KilledToolsCommand|IdleTool)|^ToolQuorum\\.RunSurvives|^ToolQuorum\\.LsSkips"
+  "/Outage\\..*/(Plain|LongStop|RenewInterval|OnlyRegular)" "^SlotMapConnections\\.(AtMostFour|FormerPrimaryIsNotBelieved)"
   "^ManyReaders\\.|^ToolSizes\\.ShowNames|/KilledTool\\..*/(nested_run|orphan)"
   "^ToolRunLost\\.LeaseFoundGoneDuringGraceKillsCommandImmediately")
 

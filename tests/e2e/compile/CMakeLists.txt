@@ -1,8 +1,8 @@
-# Tests which errors and warnings the compilers give for right and wrong uses of the API. clang++ is tested too if it is
+# Tests which errors and warnings the compilers give for right and wrong uses of the API. The optional tests add clang++, if it is
 # installed.
 find_program(REDLEASE_CLANG clang++-22)
 set(compilers ${CMAKE_CXX_COMPILER})
-if(REDLEASE_CLANG AND NOT CMAKE_CXX_COMPILER_ID STREQUAL Clang)
+if(REDLEASE_TEST_ALL AND REDLEASE_CLANG AND NOT CMAKE_CXX_COMPILER_ID STREQUAL Clang)
   list(APPEND compilers ${REDLEASE_CLANG})
 endif()
 foreach(compiler IN LISTS compilers)
