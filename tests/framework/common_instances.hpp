@@ -20,13 +20,15 @@
 #include <system_error>
 #include <vector>
 
-// The list names internals of libstdc++ 16, so other libraries and versions go without it.
+// The list names internals of libstdc++ 16, and the standard does not promise that its templates can be instantiated
+// with its own types. So other libraries and versions go without it.
 #if defined(_GLIBCXX_RELEASE) && _GLIBCXX_RELEASE == 16
 
 #ifndef REDLEASE_EXTERN
 #define REDLEASE_EXTERN extern
 #endif
 
+// NOLINTBEGIN(bugprone-std-namespace-modification)
 // libstdc++ has such declarations for these itself, but only up to C++20.
 REDLEASE_EXTERN template class std::basic_string<char>;
 REDLEASE_EXTERN template std::format_context::iterator std::__format::__do_vformat_to<char, 1>(
@@ -49,6 +51,7 @@ REDLEASE_EXTERN template class std::unique_ptr<std::string>;
 REDLEASE_EXTERN template class std::unique_ptr<std::stringstream>;
 REDLEASE_EXTERN template class std::function<void()>;
 REDLEASE_EXTERN template class std::basic_regex<char>;
+// NOLINTEND(bugprone-std-namespace-modification)
 
 // GoogleTest needs about ten functions to print each type that a check compares.
 #define REDLEASE_PRINTED(...) REDLEASE_EXTERN template std::string testing::PrintToString(const __VA_ARGS__&)
