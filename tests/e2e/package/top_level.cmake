@@ -82,7 +82,7 @@ file(READ ${WORK}/preset/compile_commands.json output)
 expect_no_output("-Werror|-DREDLEASE_ASSERTIONS")
 
 # Only the parts of the tool whose speed does not matter get less optimization, and only if nobody has chosen flags.
-string(REGEX MATCHALL " -Og [^\n]* -o [^ ]*" lightly_optimized "${output}")
+string(REGEX MATCHALL " -Og [^\n]*-o [^ ]*" lightly_optimized "${output}")
 list(JOIN lightly_optimized "\n" output)
 expect_output("^[^\n]*/redlease_tool_parts\\.dir/[^\n]*$")
 file(WRITE ${WORK}/toolchain.cmake "set(CMAKE_CXX_FLAGS_RELEASE_INIT -O2)\n")
