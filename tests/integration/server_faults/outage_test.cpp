@@ -49,7 +49,7 @@ int guards_stopped_by(Fault fault, Millis outage, const LeaseOptions& options) {
   std::this_thread::sleep_for(longest_interval);  // Each guard now has a connection for its renewals.
 
   interrupt(servers.primary(), fault, outage);
-  std::this_thread::sleep_for(options.ttl - outage);  // Each guard that has not been renewed since is now lost.
+  std::this_thread::sleep_for(options.ttl);
   const auto is_stopped = [](const LeaseGuard& guard) { return guard.stop_token().stop_requested(); };
   return static_cast<int>(std::ranges::count_if(guards, is_stopped));
 }
