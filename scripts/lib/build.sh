@@ -8,7 +8,7 @@ export CCACHE_SLOPPINESS="${CCACHE_SLOPPINESS:-pch_defines,time_macros}"
 export CCACHE_COMMENTS=1
 # Otherwise ccache runs the preprocessor once more for each source that it does not know.
 export CCACHE_DEPEND=1
-# And it would read the large precompiled header for each.
+# Otherwise ccache reads the large precompiled header again for each source.
 export CCACHE_INODECACHE=1
 
 # A test whose server is missing fails instead of being skipped.

@@ -44,7 +44,8 @@ add_library(redlease_tool_listing OBJECT
   view/timeline_svg.cpp
   view/watch_view.cpp)
 
-# This library gives all of the tool except main(), so that tests can link it too. Its own sources mostly wait.
+# This library gives all of the tool except main(), so that tests can link it too. Its own code spends its time waiting for the
+# server or for a command, so it needs little optimization.
 add_library(redlease_tool_parts STATIC
   commands/acquire.cpp
   commands/bench.cpp
